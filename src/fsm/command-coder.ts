@@ -1,7 +1,7 @@
 import type { AnyCommand } from '../commands/command-types.js';
 import { Rejection } from '../commands/rejection.js';
 import type { Call } from '../commands/run-once.js';
-import { checkInputSize, MemoirError, type ByteCodec } from '../core/facade.js';
+import { checkInputSize, MemoirError, strictly, type ByteCodec } from '../core/facade.js';
 import type { HostedState } from '../store/facade.js';
 import { callCoder } from './call-encoding.js';
 import { decodeCommand, encodeCommand, type EncodedCommand } from './command-encoding.js';
@@ -16,6 +16,8 @@ export interface CommandCoderParts {
   readonly codec: ByteCodec;
   /** Throws `ImpureFold` when a command reads a clock or anything else that differs between nodes. */
   readonly development: boolean;
+  /** See `MachineSettings`. */
+  readonly isStrict: () => boolean;
   readonly purityWatch: HostedState['purityWatch'];
 }
 
@@ -78,10 +80,16 @@ export class CommandCoder {
   decode({ name, version, at, input, call }: EncodedCommand, isRejected = false): DecodedCommand {
     const decodedCall = call && this.#calls.decode(call);
     const hasInput = decodedCall?.refusal === undefined && (!isRejected || isBuiltIn(name));
-    const value = hasInput && name !== WRITE_SET ? this.#inputs.get(name)!.decode(version, input) : undefined;
+    const value = hasInput && name !== WRITE_SET ? this.#decodeInput(name, version, input) : undefined;
     const handler = isRejected ? reject : this.#handlerOf(name);
     // No spread: V8 (Node 20) creates a new hidden class whenever a field is added to a copied object.
     return { name, version, at, input, value, decodedCall, handler };
+  }
+
+  #decodeInput(name: string, version: number, input: Uint8Array): unknown {
+    const { decode } = this.#inputs.get(name)!;
+    if (!this.#parts.isStrict()) return decode(version, input);
+    return strictly(`the input schema or an upcast of ${name}`, () => decode(version, input));
   }
 
   /** A handler also runs under `purely`, which leaves `Temporal.Now` to the watch. */

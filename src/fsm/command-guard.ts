@@ -1,17 +1,36 @@
-import { MemoirError } from '../core/facade.js';
+import { MemoirError, purely, strictly } from '../core/facade.js';
 
 /** Detects when a command uses data that is local to this node, because its outcome could then differ between nodes. */
 export class CommandGuard {
+  readonly #development: boolean;
+  readonly #isStrict: () => boolean;
   #name: string | undefined;
   #index = 0;
   #error: MemoirError | undefined;
+
+  /** @param isStrict see `MachineSettings` */
+  constructor(development: boolean, isStrict: () => boolean) {
+    this.#development = development;
+    this.#isStrict = isStrict;
+  }
+
+  /** True if handlers run with the impure globals replaced. */
+  get replacesGlobals(): boolean {
+    return this.#development || this.#isStrict();
+  }
 
   get isInCommand(): boolean {
     return this.#name !== undefined;
   }
 
-  /** Runs a handler. @throws the error of `halt` if that was called, whatever the handler has returned or thrown */
+  /** Runs a handler. @throws `ImpureFold`, or the error of `halt`, whatever the handler has returned or thrown */
   run(name: string, index: number, handler: () => unknown): unknown {
+    if (!this.replacesGlobals) return this.#run(name, index, handler);
+    const pure = this.#isStrict() ? strictly : purely;
+    return pure(`${name}, entry ${index},`, () => this.#run(name, index, handler));
+  }
+
+  #run(name: string, index: number, handler: () => unknown): unknown {
     this.#name = name;
     this.#index = index;
     this.#error = undefined;

@@ -67,11 +67,14 @@ export function planMachine(options: MachineOptions, hosting: Hosting | undefine
   const unrecorded = { ...checkPreviousOptions(previous), development };
   let now = 0;
   let attached: MachineSetup | undefined;
-  const guard = new CommandGuard();
+  const rules = isActive ? (options[OLD_RULES] ?? CURRENT_RULES) : { ...CURRENT_RULES };
+  const isStrict = (): boolean => !isActive && rules.version >= 1;
+  const guard = new CommandGuard(development, isStrict);
   const machine: MachineSettings = {
     ...hostingSettings(options, hosting),
     halt: guard.halt.bind(guard),
-    rules: isActive ? (options[OLD_RULES] ?? CURRENT_RULES) : { ...CURRENT_RULES },
+    rules,
+    isStrict,
     unrecordedRules: isActive ? undefined : unrecorded,
     skipBackfill,
     rebuild: isActive ? rebuild : undefined,
@@ -108,6 +111,7 @@ export function planMachine(options: MachineOptions, hosting: Hosting | undefine
       hasSameInputs: isActive,
       contiguous: contiguous ?? false,
       development,
+      isStrict,
       purityWatch: setup.hosted.purityWatch,
       purityCheckEvery: options.checkPurity?.every ?? 0,
       setTime,
@@ -137,7 +141,7 @@ function hostingSettings(
     // Use a fixed lineage in page tokens until a release is active, since each node has its own random one.
     lineage: options.lineage === undefined && !isActive ? 'commands' : undefined,
     node: hosting && { propose: async (entry) => hosting.propose(OUTBOX, entry), wait: hosting.wait },
-    warnsOfDrops: hosting === undefined && options.drop === undefined,
+    bare: hosting === undefined ? { lineage: options.lineage } : undefined,
     isHosted: hosting !== undefined,
     release: isActive ? options[RELEASE] : undefined,
   };

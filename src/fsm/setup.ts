@@ -38,8 +38,9 @@ export const SETTINGS = 'memoir.settings';
 export const OLDER_EVENTS = 'memoir.older-events';
 export const FIRE_TIMER = 'memoir.fire-timer';
 export const SWITCH_RULES = 'memoir.switch-rules';
+export const CHECK_BACKUP = 'memoir.check-backup';
 
-export const SETUP_COMMANDS: readonly string[] = [SETTINGS, OLDER_EVENTS, FIRE_TIMER, SWITCH_RULES];
+export const SETUP_COMMANDS: readonly string[] = [SETTINGS, OLDER_EVENTS, FIRE_TIMER, SWITCH_RULES, CHECK_BACKUP];
 
 /** The commands that every state machine has. */
 export function setupCommands(setup: MachineSetup): Readonly<Record<string, Command<Tables, never, unknown>>> {
@@ -52,6 +53,7 @@ export function setupCommands(setup: MachineSetup): Readonly<Record<string, Comm
     [SETTINGS]: command<Settings>(Settings, (tx, settings) => setup.recordSettings(tx, settings)),
     [OLDER_EVENTS]: command<Portion>(Portion, (tx, { streams }) => setup.addOlderEvents(tx, streams)),
     [FIRE_TIMER]: command<Firing>(FiringCodec, (tx, firing) => setup.timers.fire(tx, firing)),
+    [CHECK_BACKUP]: command<string>(t.string, (_, lineage) => setup.checkBackup(lineage)),
     // `RuleSwitch` acts on its name.
     [SWITCH_RULES]: command<null>(t.null, () => {}),
   };

@@ -54,6 +54,17 @@ export interface FsmSnapshot {
   release(): void;
 }
 
+/** Options of `Fsm.encode`. */
+export interface EncodeOptions {
+  /** The time that the handler sees, in ms since 1970. Default: the current time. */
+  readonly at?: number;
+  /**
+   * Makes the command run once, however often it is proposed. For 24 hours, a further entry with this id gets the first
+   * outcome, or `Conflict` if it has another command or input. Needs `sessionTables()`. Default: none.
+   */
+  readonly id?: string;
+}
+
 /** Options of `Fsm.waitFor` and `Fsm.waitForTimer`. */
 export interface WaitOptions {
   /** Cancels the wait, which then rejects with `WaitAborted`. */
@@ -69,6 +80,12 @@ export interface SetupOptions {
    * after all machines are upgraded, since one of 0.12 cannot apply it. Default: false.
    */
   readonly upgrade?: boolean;
+}
+
+/** Options of `Fsm.restoreBackup`. */
+export interface BackupOptions {
+  /** The lineage of the new cluster: the same on every machine, and one that no cluster has had. */
+  readonly lineage: string;
 }
 
 /** Options of `Fsm.watch`. */
@@ -115,10 +132,9 @@ export interface Fsm<S extends Tables, C extends Commands<S, E>, E extends Event
    * Encodes a command as the `data` of an entry, which you then propose to the cluster. Equal inputs and times give
    * equal bytes, except on a machine that still has the rules of memoir 0.12: see `SetupOptions.upgrade`. An empty
    * machine encodes for the current rules, so let it catch up first.
-   * @param options `at`: the time that the handler sees, in ms since 1970. Default: the current time
-   * @throws `RowInvalid` if the input does not match the command's codec
+   * @throws `RowInvalid` if the input does not match the command's codec; `OptionInvalid`
    */
-  encode<N extends keyof C & string>(name: N, input: InputOf<C[N]>, options?: { readonly at?: number }): Uint8Array;
+  encode<N extends keyof C & string>(name: N, input: InputOf<C[N]>, options?: EncodeOptions): Uint8Array;
   /**
    * Returns encoded commands that write this node's limits and `streamsAsState` to the log, so that all nodes apply
    * them from the same entry on; there are none if the log already has these settings. They are followed by commands
@@ -144,6 +160,7 @@ export interface Fsm<S extends Tables, C extends Commands<S, E>, E extends Event
    * Applies an entry as one batch, even if its command is rejected. An entry at or below `appliedIndex` has no effect,
    * unless its term shows that it is from another log: then it cannot be applied.
    *
+   * In every mode, a command or a fold that uses the clock, randomness or a timer throws `ImpureFold`; see `purely`.
    * After `EntryInvalid` or `ImpureFold`, deploy corrected code, and restore a snapshot; with the reason `NodeLocal`, a
    * later one from another machine. If all machines halt at one entry, deploy a handler that rejects that `index`.
    * `HistoryFull` is not a halt: close what `store.holders()` lists, and retry.
@@ -163,12 +180,22 @@ export interface Fsm<S extends Tables, C extends Commands<S, E>, E extends Event
    * Replaces the whole state with that of a snapshot, which is verified first: an invalid one changes nothing. Streams
    * with markers and live queries of the store continue, and its `lineage` becomes that of the snapshot. Projections
    * that the snapshot lacks, or has in another version, are built from its rows. No entry can be applied meanwhile.
-   * Tables and fields that the machine does not define are dropped, with a warning.
+   *
+   * If `createFsm` got a `lineage`, the snapshot must have it, or descend from it, as after `restoreBackup`. A table
+   * with rows must be defined, or listed in `drop`. Fields that the machine does not define are dropped, with a warning.
+   * Before the switch of `SetupOptions.upgrade`, any lineage is accepted, and tables are dropped like fields.
    * @throws (rejects) `Damaged`; `FormatUnknown`, also if the snapshot is not one of a state machine;
-   *   `SchemaIncompatible`; `ProjectionStale` if such a projection is built from the log instead of from rows;
-   *   `OptionInvalid` during another restore
+   *   `LineageChanged`; `SchemaIncompatible`; `ProjectionStale` if such a projection is built from the log instead of
+   *   from rows; `OptionInvalid` during another restore
    */
   restore(source: Uint8Array | AsyncIterable<Uint8Array>): Promise<void>;
+  /**
+   * Starts a new cluster from a snapshot of another one. Call it on every machine, with the same backup and lineage.
+   * Readers and clients start again, because their positions have the old lineage. `appliedIndex` becomes 0, so the new
+   * log can begin at any index and term. Propose `setupEntries()` first: they halt a machine that lacks the backup.
+   * @throws (rejects) `OptionInvalid` if the backup or this machine has had the lineage; the errors of `restore`
+   */
+  restoreBackup(source: Uint8Array | AsyncIterable<Uint8Array>, options: BackupOptions): Promise<void>;
   /** The offset of an index's batch, or of the last batch before it if there is a gap. @throws `OffsetCompacted` */
   offsetOf(index: number): number;
   /** The index of the batch at an offset. @throws `OffsetCompacted`, `OffsetInFuture` */

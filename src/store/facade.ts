@@ -36,6 +36,7 @@ export {
   withOldRules,
   type PreviousOptions,
 } from '../features/state-machines/recorded-rules.js';
+export { AS_BACKUP } from '../features/state-machines/bare-restore.js';
 export { DROP_UNDEFINED, MACHINE, type MachineSettings } from '../features/state-machines/machine-settings.js';
 export type { IndexStats, StoreStats, TableStats } from '../features/statistics/stats.js';
 export type { CommandStacks, StackTop, UndoStep } from '../features/undo/command-stacks.js';

@@ -18,7 +18,7 @@ import { platform } from '../platform/platform.js';
 import { FOREIGN_ERASURE } from '../features/erasure/targets/erasure-plan.js';
 import { refuseUndoneErasure } from '../features/erasure/restored-values.js';
 import { checkLoadedRows } from '../features/schema-changes/check-rows.js';
-import { warnOfDroppedData } from '../features/state-machines/dropped-data.js';
+import { prepareBareRestore } from '../features/state-machines/bare-restore.js';
 import { missingUpgrades, refuseMissingUpgrades } from '../features/upgrades/pending-upgrades.js';
 import { rebuildOutdated } from '../projections/building/offline-build.js';
 import type { FullParts } from './full-parts.js';
@@ -96,7 +96,7 @@ export class SnapshotRestore {
       engine,
       loadOptions,
     );
-    await checkState(loaded, snapshot, parts);
+    await checkState(loaded, snapshot, parts, options);
     await updateProjections(loaded, snapshot, parts, options);
     parts.streams.checkOpen();
     return new SnapshotRestore(parts, snapshot, loaded, options);
@@ -158,7 +158,7 @@ export class SnapshotRestore {
       const { engine, loadOptions } = createLoadTarget(this.#parts, this.#options);
       loadOptions.beforeRows?.(this.#snapshot.schema);
       const loaded = await LoadedState.loadInSlices(this.#snapshot, engine, loadOptions);
-      await checkState(loaded, this.#snapshot, this.#parts);
+      await checkState(loaded, this.#snapshot, this.#parts, this.#options);
       await updateProjections(loaded, this.#snapshot, this.#parts, this.#options);
       this.#loaded = loaded;
     }
@@ -194,7 +194,12 @@ export function schemaOfLoaded({ engine, releases }: ConvertedState, { settings 
 }
 
 /** Refuses a state whose streams or names the store would lose, that lacks an upgrade, or whose rows do not fit. */
-async function checkState(loaded: LoadedState, snapshot: VerifiedSnapshotFile, parts: FullParts): Promise<void> {
+async function checkState(
+  loaded: LoadedState,
+  snapshot: VerifiedSnapshotFile,
+  parts: FullParts,
+  options: RestoreOptions,
+): Promise<void> {
   const { settings, streamState } = parts;
   streamState.checkOption(streamPrefixesIn(loaded.sequences));
   const advice =
@@ -202,7 +207,7 @@ async function checkState(loaded: LoadedState, snapshot: VerifiedSnapshotFile, p
   refuseMissingUpgrades(missingUpgrades(settings.upgrades, loaded), 'the snapshot', advice);
   const asLoaded = { ...settings, definitions: definitionsOf(loaded.engine), releases: loaded.releases };
   for await (const _ of inSlices(checkRestoredNames(asLoaded, snapshot), SLICE_MS, platform));
-  if (settings.machine?.warnsOfDrops === true) warnOfDroppedData(settings, snapshot.schema, loaded.sequences);
+  if (settings.machine?.bare !== undefined) await prepareBareRestore(parts, loaded, snapshot, options);
   // In a cluster, the leader checks the rows before it proposes a release.
   if (settings.machine === undefined) await checkLoadedRows(loaded, settings);
 }

@@ -1,10 +1,15 @@
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
+import { unconvertedReaders } from '../../codecs/evolution/schema-readers.js';
 import type { Identity } from '../../codecs/schema-history/schema-history.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import { systemTable } from '../../codecs/schema/table-roles.js';
+import { decodeSnapshot, type SnapshotFile } from '../../log/format/snapshot-decoder.js';
 import { projectionsIn } from '../../log/system-catalog/projection-versions.js';
+import { MemoirError } from '../../platform/errors.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';
+import { optionText } from '../schema-changes/stored-names.js';
+import { NO_ROWS } from '../snapshots/snapshot-loader.js';
 
 /** A table, or a field of one, that a restore leaves out of the state. */
 export interface DroppedPart {
@@ -12,15 +17,41 @@ export interface DroppedPart {
   readonly path?: string;
 }
 
-/** Warns of the tables and fields of a snapshot that a machine does not define, and so leaves out of its state. */
+/** @throws `SchemaIncompatible` if a snapshot has rows in a table that the machine neither defines nor drops */
+export function* refuseLostRows(settings: EncodingParts['settings'], file: SnapshotFile): Generator<undefined> {
+  const drop = settings.drop === 'all' ? [] : (settings.drop ?? []);
+  const mapping = SchemaMapping.of(file.schema, currentSchema({ ...settings, drop }));
+  const isUnknown = (name: string): boolean => !mapping.tableOf(name) && !mapping.isDropped('tables', name);
+  const unknown = new Set(file.schema.tables.map(({ name }) => name).filter(isUnknown));
+  if (unknown.size === 0) return;
+  const lost: string[] = [];
+  yield* decodeSnapshot(file, unconvertedReaders(file.codec, file.schema), {
+    ...NO_ROWS,
+    wants: ({ table }) => unknown.has(table!),
+    row: (_, { table }) => void (unknown.delete(table!) && lost.push(table!)),
+  });
+  if (lost.length === 0) return;
+  const message =
+    `the snapshot has rows in ${lost.join(', ')}, which this state machine does not define. Deploy the code that ` +
+    `does, or for a rename, give the former name in \`aliases\`. To delete them, pass ${optionText('drop', drop, lost)}`;
+  throw new MemoirError('SchemaIncompatible', message, { reason: 'NameUnaccounted', table: lost[0]! });
+}
+
+/**
+ * Warns of the tables and fields of a snapshot that a machine does not define, and so leaves out of its state.
+ *
+ * @param areEmpty true if those tables are known to have no rows
+ */
 export function warnOfDroppedData(
   settings: EncodingParts['settings'],
   written: StoreSchema,
   sequences: ReadonlyMap<string, number>,
+  areEmpty: boolean,
 ): void {
   // A snapshot does not say which tables belong to projections, but most are named after their projection.
   const projections = projectionsIn(sequences);
   for (const part of droppedParts(settings, written).filter(({ table }) => !projections.includes(table))) {
+    if (areEmpty && part.path === undefined) continue;
     const what = part.path === undefined ? `the table ${part.table}` : `the field ${part.path} of ${part.table}`;
     const message = (): string =>
       `the restore drops ${what}, which this state machine does not define. If a newer release wrote the ` +

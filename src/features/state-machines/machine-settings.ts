@@ -23,8 +23,8 @@ export interface MachineSettings {
   readonly unrecordedRules?: UnrecordedRules | undefined;
   /** The lineage in the page tokens of transactions, if that of the log is different on each node. */
   readonly lineage: string | undefined;
-  /** True to warn when a restore drops undefined tables or fields, because the application has not allowed that. */
-  readonly warnsOfDrops?: boolean;
+  /** Set for a machine of `createFsm`, which checks the snapshots that it restores. `lineage` is the program's option. */
+  readonly bare?: { readonly lineage: string | undefined } | undefined;
   /** True if a node runs the machine. A node may keep the history from before a rebuild of a projection. */
   readonly isHosted?: boolean;
   /** The number of the node's active release. The machine keeps a schema history only if this is set. */
@@ -35,6 +35,8 @@ export interface MachineSettings {
   readonly rebuild?: 'online' | undefined;
   /** True to warn of impure functions of the program, in development mode. */
   readonly watchesPurity?: boolean;
+  /** True if impure code halts the machine in every mode: it has switched its rules, and no release compares it. */
+  readonly isStrict?: () => boolean;
   readonly attach: (setup: MachineSetup) => void;
 }
 

@@ -23,6 +23,11 @@ export function endBeforeErasure(lineage: string, next: string, sequences: Seque
   return sequences.get(`${PREFIX}${next}.${lineage}`);
 }
 
+/** The newest batch of each lineage that an erasure has ended, in this log or in one that it was restored from. */
+export function erasedEnds(sequences: Sequences): readonly Position[] {
+  return entriesUnder(sequences, PREFIX).map(([name, offset]) => ({ lineage: name.slice(DIGITS + 1), offset }));
+}
+
 interface State {
   readonly log: { readonly lineage: string };
   readonly metadata: { readonly settings: Sequences };
@@ -42,8 +47,7 @@ export class ErasedLineages {
     const { lineage } = this.#state.log;
     const { settings } = this.#state.metadata;
     if (this.#cached?.settings === settings && this.#cached.lineage === lineage) return this.#cached.ends;
-    const ends = entriesUnder(settings, PREFIX)
-      .map(([name, offset]) => ({ lineage: name.slice(DIGITS + 1), offset }))
+    const ends = erasedEnds(settings)
       // A restored backup inherits the records, but its offsets may go on to name other batches.
       .filter((end) => isSameLog(end.lineage, lineage))
       .sort((a, b) => a.offset - b.offset);

@@ -14,7 +14,7 @@
 //   parked-batches.ts           the batches that a projection has parked
 //   projection-dependencies.ts  what the tables of a projection were made with
 //   projection-versions.ts      which version made them, and whether they have missed batches
-//   recoveries.ts               where recoveries of a cluster have ended lineages
+//   recoveries.ts               where recoveries of a cluster, and loaded backups, have ended lineages
 //   replays.ts                  how far merged forks have replayed
 //   restores.ts                 where the deliveries after a restore begin
 //   rules.ts                    the outcome rules of a state machine without a release

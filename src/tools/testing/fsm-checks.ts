@@ -1,9 +1,10 @@
 import type { Commands } from '../../commands/command-types.js';
 import type { Entry, Fsm } from '../../fsm/types.js';
-import { MemoirError, type Tables } from '../../core/facade.js';
+import { COMMAND_IDS, MemoirError, type Tables } from '../../core/facade.js';
 import { COMPACT, internalsOf } from '../../store/facade.js';
 import { withShiftedClock } from './shifted-clock.js';
 import { findDifference } from './difference.js';
+import { bytesOf, foreignSnapshot } from './foreign-snapshot.js';
 import type { OtherProcess } from './other-process.js';
 
 /** A state machine without its type parameters. */
@@ -143,12 +144,62 @@ export class FsmChecks {
     assertEqual('the index of the snapshot', snapshot.index, index);
     assertEqual('appliedIndex after the restore', restored.appliedIndex, index);
     assertEqual('the restored state', restored.stateHash(), hash);
+    assertEqual('the restored lineage', restored.store.lineage, machine.store.lineage);
     const { answers, hashes } = this.#replay(entries);
     const rest = entries.slice(cut);
     assertSameResults(rest, applyAll(restored, rest, afterEach), {
       answers: answers.slice(cut),
       hashes: hashes.slice(cut),
     });
+  }
+
+  /** Proposes each command twice. Holds for a machine without `sessionTables()`, whose `encode` takes no id. */
+  runsIdsOnce(log: CommandLog): void {
+    using machine = this.#create();
+    if (!machine.store.read((view) => COMMAND_IDS in view)) return;
+    const apply = (data: Uint8Array) => machine.apply({ index: machine.appliedIndex + 1, term: 1, data });
+    for (const [i, { name, input, data }] of log.entries()) {
+      const propose = () => apply(data ?? machine.encode(name, input as never, { at: 0, id: `command-${i}` }));
+      if (propose().status !== 'accepted' || data !== undefined) continue;
+      const again = propose();
+      assertEqual(`\`repeated\` in the second answer to ${name}`, 'repeated' in again, true);
+    }
+  }
+
+  async refusesForeignSnapshots(log: CommandLog): Promise<void> {
+    using machine = this.#create();
+    using other = this.#create();
+    machine.applyBatch(this.#entries(log));
+    const { lineage } = machine.store;
+    const foreign = [{ problem: 'rows in an unknown table', lineage, hasRow: true }];
+    // New machines have the same lineage only if the program passes it.
+    if (other.store.lineage === lineage)
+      foreign.push({ problem: 'another lineage', lineage: `not ${lineage}`, hasRow: false });
+    const before = machine.stateHash();
+    for (const one of foreign) {
+      await machine.restore(await foreignSnapshot(one)).catch(() => undefined);
+      assertEqual(`the state after a snapshot with ${one.problem}`, machine.stateHash(), before);
+    }
+  }
+
+  /** Loads a backup into two machines, of which one has its state already, and applies the log again from index 1. */
+  async startsFromBackup(log: CommandLog): Promise<void> {
+    using old = this.#create();
+    using empty = this.#create();
+    using restarted = this.#create();
+    old.applyBatch(this.#entries(log));
+    const backup = await bytesOf(old);
+    const lineage = `after ${old.store.lineage}`;
+    for (const machine of [old, empty]) {
+      await machine.restoreBackup(backup, { lineage });
+      assertEqual('the lineage and index after a backup', [machine.store.lineage, machine.appliedIndex], [lineage, 0]);
+    }
+    const setup = Array.from(old.setupEntries({ at: 0 }));
+    const commands = this.#entries(log.filter(({ data }) => data === undefined)).map(({ data }) => data);
+    const entries = [...setup, ...commands].map((data, i) => ({ index: i + 1, term: 1, data }));
+    assertSameResults(entries, applyAll(empty, entries), applyAll(old, entries));
+    await restarted.restore(await bytesOf(old));
+    assertEqual('the state after a restart', restarted.stateHash(), old.stateHash());
   }
 
   handlesInvalidBytes(log: CommandLog): void {
@@ -193,6 +244,7 @@ function applyAll(machine: AnyFsm, entries: readonly Entry[], afterEach?: () => 
   const hashes: string[] = [];
   for (const entry of entries) {
     answers.push(machine.apply(entry));
+    assertEqual('appliedIndex after an entry', machine.appliedIndex, entry.index);
     hashes.push(machine.stateHash());
     afterEach?.();
   }

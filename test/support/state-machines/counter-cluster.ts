@@ -3,6 +3,7 @@ import * as t from 'io-ts';
 import { table } from '../../../src/entries/index.js';
 import { commandOn } from '../../../src/entries/commands.js';
 import { createFsm } from '../../../src/entries/fsm.js';
+import { sessionTables } from '../../../src/entries/server.js';
 import {
   linearizable,
   simulateCluster,
@@ -16,9 +17,10 @@ const tables = { counters: table(t.strict({ key: t.string, n: t.number }), { pri
 const command = commandOn(tables);
 
 /** @param fault returns a number that is added to each written one, to test the simulation */
-export function createCounters(fault: () => number = () => 0) {
+export function createCounters(fault: () => number = () => 0, lineage = 'counters') {
   return createFsm({
-    tables,
+    tables: { ...tables, ...sessionTables() },
+    lineage,
     mode: 'production',
     history: { batches: 50 },
     keep: { batches: 50 },
@@ -46,6 +48,8 @@ export interface SimulationOptions extends Omit<ClusterOptions<Counters>, 'creat
   readonly create?: () => Counters;
   /** Reads from the state machine of any node, even if it is not the leader. */
   readonly staleReads?: boolean;
+  /** Proposes each addition twice, as after a timeout. */
+  readonly retries?: 'with an id' | 'without an id';
 }
 
 /**
@@ -58,7 +62,7 @@ export interface SimulationOptions extends Omit<ClusterOptions<Counters>, 'creat
  */
 export async function simulateCounters(
   seed: number,
-  { staleReads = false, ...options }: SimulationOptions = {},
+  { staleReads = false, retries, ...options }: SimulationOptions = {},
 ): Promise<number> {
   const client = createCounters();
   const cluster = simulateCluster({ create: () => createCounters(), ...options, seed });
@@ -70,8 +74,15 @@ export async function simulateCounters(
       const key = `k${random.below(3)}`;
       const input = { key, by: random.below(3) === 0 ? 0 : 1 + random.below(5) };
       const read = (machine: Counters): number => machine.store.now().counters.get(key)?.n ?? 0;
-      if (input.by > 0) cluster.propose(name, client.encode('add', input, { at: request }), input);
-      else if (!staleReads) cluster.read(name, read, input);
+      if (input.by > 0) {
+        const data = client.encode('add', input, {
+          at: request,
+          ...(retries === 'with an id' && { id: `r${request}` }),
+        });
+        cluster.propose(name, data, input);
+        // The retry is no operation of its own.
+        if (retries !== undefined && cluster.propose(name, data) !== undefined) cluster.history.pop();
+      } else if (!staleReads) cluster.read(name, read, input);
       else {
         const machine = cluster.machine(random.pick(cluster.names));
         const { now } = cluster;

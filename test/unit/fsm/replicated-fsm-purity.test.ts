@@ -3,7 +3,9 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 
 import { commandOn } from '../../../src/entries/commands.js';
 import { createFsm } from '../../../src/entries/fsm.js';
-import { purely, table } from '../../../src/entries/index.js';
+import { projection, purely, table } from '../../../src/entries/index.js';
+import { buildFsm } from '../../../src/fsm/create-fsm.js';
+import { decodeCommand, encodeCommand } from '../../../src/fsm/command-encoding.js';
 import { errorOf } from '../../support/assertions/thrown-errors.js';
 
 const OriginalDate = Date;
@@ -23,11 +25,15 @@ const commands = {
 
 type Call = readonly [name: keyof typeof commands, id: string];
 
+/** The command as memoir 0.12 encodes it, which leaves a machine with the old rules. */
+const unmarked = (data: Uint8Array): Uint8Array => encodeCommand(decodeCommand(data)!);
+
+/** Its entries have the old rules, under which an impure input schema only warns. */
 function machine(onError: (error: unknown) => void = () => {}) {
   const fsm = createFsm({ tables, commands, onError });
   const encoder = createFsm({ tables, commands, mode: 'production' });
   const entriesOf = (calls: readonly Call[]) =>
-    calls.map(([name, id], i) => ({ index: i + 1, term: 1, data: encoder.encode(name, { id }, { at: 1 }) }));
+    calls.map(([name, id], i) => ({ index: i + 1, term: 1, data: unmarked(encoder.encode(name, { id }, { at: 1 })) }));
   return { fsm, entriesOf };
 }
 
@@ -91,4 +97,84 @@ it('freezes the meta of an entry in development mode', () => {
   const { meta } = fsm.store.lastBatch()!;
   expect(meta).toEqual({ command: 'add', index: 1, outcome: 'accepted', term: 1 });
   expect(Object.isFrozen(meta)).toBe(true);
+});
+
+describe('a machine without a release', () => {
+  const PLACES = ['handler', 'caught', 'codec', 'upcast', 'fold'] as const;
+  type Place = (typeof PLACES)[number];
+
+  /** A machine that calls `impure` in one place, and a command that gets there. */
+  function impureIn(place: Place, impure: () => unknown, options: object = {}, hosting?: object) {
+    const at = (here: Place): true => (void (here === place && impure()), true);
+    const Note = t.strict({ id: t.string });
+    const Checked = t.strict({ id: t.refinement(t.string, () => at('codec')) });
+    const add = command(
+      Checked,
+      (tx, note) => {
+        at('handler');
+        try {
+          at('caught');
+        } catch {
+          // A handler cannot hide the violation.
+        }
+        tx.notes.put(note);
+      },
+      { version: 2, upcasts: { 1: { codec: Note, to: (note: { id: string }) => at('upcast') && note } } },
+    );
+    const copies = projection({
+      name: 'copies',
+      from: 'rows',
+      sources: tables,
+      tables: { copies: tables.notes },
+      on: { changes: { notes: (tx, { key }) => void (at('fold') && tx.copies.put({ id: key })) } },
+    });
+    const definitions = { tables, commands: { add }, projections: [copies], mode: 'production', ...options };
+    const encoder = createFsm({ tables, commands: { add: command(Note, () => {}) } });
+    return { fsm: buildFsm(definitions as never, hosting as never), data: encoder.encode('add', { id: 'a' }) };
+  }
+
+  const random = () => Math.random();
+
+  it.each(PLACES)('halts in production at randomness in the place: %s', (place) => {
+    for (const method of ['apply', 'applyBatch']) {
+      const { fsm, data } = impureIn(place, random, { onInvalid: 'skip' });
+      const entry = { index: 1, term: 1, data };
+      const error = errorOf(() => (method === 'apply' ? fsm.apply(entry) : fsm.applyBatch([entry])));
+      expect(error).toMatchObject({ code: 'ImpureFold', message: expect.stringContaining('Math.random') as string });
+      expect([fsm.appliedIndex, fsm.store.head, isGuarded()]).toEqual([0, 0, false]);
+      expect(errorOf(() => fsm.apply(entry))).toBe(error);
+    }
+  });
+
+  const { Temporal } = globalThis as { Temporal?: { Now: { instant(): unknown } } };
+  it.runIf(Temporal).each(PLACES)('halts in both modes at Temporal.Now in the place: %s', (place) => {
+    for (const mode of ['production', 'development']) {
+      const { fsm, data } = impureIn(place, () => Temporal!.Now.instant(), { mode });
+      expect(errorOf(() => fsm.apply({ index: 1, term: 1, data })).message).toContain('Temporal.Now');
+    }
+  });
+
+  it.each(PLACES)(
+    'applies such an entry before the switch, and halts after it, also when restored: %s',
+    async (place) => {
+      const { fsm, data } = impureIn(place, random);
+      expect(fsm.apply({ index: 1, term: 1, data: unmarked(data) }).status).toBe('accepted');
+      for (const setup of fsm.setupEntries({ upgrade: true }))
+        fsm.apply({ index: fsm.appliedIndex + 1, term: 1, data: setup });
+      const restored = impureIn(place, random).fsm;
+      await restored.restore(fsm.snapshot().persist());
+      const other = unmarked(data).map((byte, i) => (i > 14 && byte === 'a'.charCodeAt(0) ? byte + 1 : byte));
+      for (const one of [fsm, restored])
+        expect(errorOf(() => one.apply({ index: 9, term: 1, data: other }))).toMatchObject({ code: 'ImpureFold' });
+    },
+  );
+
+  it('halts on a node, too, until a release is active', () => {
+    const applyOnNode = (isActive: boolean) => {
+      const { fsm, data } = impureIn('handler', random, {}, { isActive });
+      return fsm.apply({ index: 1, term: 1, data }).status;
+    };
+    expect(errorOf(() => applyOnNode(false))).toMatchObject({ code: 'ImpureFold' });
+    expect(applyOnNode(true)).toBe('accepted');
+  });
 });

@@ -168,7 +168,8 @@ describe('a snapshot with other projections', () => {
   ])('can be restored, and a projection from rows is rebuilt, if the snapshot has %s', async (_what, projections) => {
     const old = filled({ projections, lineage: 'cluster' });
     const bytes = await bytesOf(old);
-    const [restored, other] = [machine({ projections: [times(2, 5)] }), machine({ projections: [times(2, 5)] })];
+    const options = { projections: [times(2, 5)], drop: ['other'] };
+    const [restored, other] = [machine(options), machine(options)];
     const seen: unknown[] = [];
     restored.store
       .changes({ markers: true })
@@ -258,7 +259,7 @@ describe('a machine that was restored from another log', () => {
   it('halts at an earlier index with a higher term', async () => {
     const fsm = await restored();
     expect(fsm.apply(entry(fsm, 3, 7)).status).toBe('repeated');
-    expect(() => fsm.apply(entry(fsm, 3, 8))).toThrow('node.restore');
+    expect(() => fsm.apply(entry(fsm, 3, 8))).toThrow('restoreBackup');
     expect(() => fsm.apply(entry(fsm, 5001, 8))).toThrow('has halted');
   });
 

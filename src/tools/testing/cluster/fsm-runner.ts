@@ -4,6 +4,7 @@ import { CHUNK_MS, KEPT_ENTRIES, type NodeParts, type Runner } from './node-part
 
 export interface FsmRunnerParts extends NodeParts {
   readonly create: () => StateMachine;
+  readonly initialize: (machine: StateMachine) => Promise<void> | undefined;
   readonly applied: (entry: LogEntry, answer: unknown, machine: StateMachine) => void;
   readonly restored: (machine: StateMachine) => void;
 }
@@ -24,6 +25,7 @@ export class FsmRunner implements Runner {
   async start(): Promise<void> {
     const { snapshot } = this.#parts.disk.state;
     if (snapshot !== undefined) await this.install(snapshot);
+    else await this.#parts.initialize(this.machine);
   }
 
   stop(): void {

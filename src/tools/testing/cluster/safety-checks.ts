@@ -40,6 +40,7 @@ export class SafetyChecks {
 
   onApplied(name: string, { index, proposal }: LogEntry, answer: unknown, machine: StateMachine): void {
     if (proposal === 0) return;
+    if (machine.appliedIndex < index) throw new Error(`${name} went on without applying entry ${index}`);
     if (!this.#answers.has(index)) this.#answers.set(index, answer);
     if (!equalPlain(this.#answers.get(index), answer)) {
       const [said, before] = [answer, this.#answers.get(index)].map((one) => JSON.stringify(one));

@@ -10,6 +10,8 @@ import { Simulation, type SimulationOptions } from './simulation.js';
 export interface ClusterOptions<M extends StateMachine> extends SimulationOptions {
   /** Creates an empty machine for a node, at every start and restart. */
   readonly create: () => M;
+  /** Prepares the machine of a node that has no snapshot, such as by `restoreBackup`. Default: it stays empty. */
+  readonly initialize?: (machine: M, node: string) => Promise<void>;
   /** A rule of Raft that all nodes break on purpose, to test that your checks detect it. */
   readonly broken?: BrokenRule;
 }
@@ -95,6 +97,7 @@ export class SimulatedCluster<M extends StateMachine> extends Simulation<FsmRunn
     return new FsmRunner({
       ...parts,
       create: this.#options.create,
+      initialize: (machine) => this.#options.initialize?.(machine as M, parts.name),
       applied: (entry, answer, machine) => {
         this.checks.onApplied(parts.name, entry, answer, machine);
         this.#answer(entry, node, answer);

@@ -63,7 +63,7 @@ describe('a correct machine', () => {
 });
 
 describe('a machine that rejects gaps', () => {
-  const contiguous = () => create(undefined, { contiguous: true });
+  const contiguous = () => create(undefined, { contiguous: true, lineage: 'things' });
   for (const { name, run } of fsmContract({ create: contiguous, commands, gaps: false })) it(name, run);
 });
 
@@ -79,6 +79,9 @@ const FROM_SNAPSHOT = 'has the same state from a snapshot as from the log';
 const NO_HISTORY = 'needs no history: a restored node that keeps one batch agrees';
 const REPLACES_STATE = 'replaces its whole state on restore';
 const CONSISTENT_SNAPSHOTS = 'takes consistent snapshots while it applies entries';
+const ID_ONCE = 'runs a command with an id once';
+const FOREIGN = 'refuses the snapshot of another machine';
+const FROM_BACKUP = 'starts a new cluster from a backup';
 
 const IN_OTHER_PROCESS = 'gives the same results in another process';
 
@@ -170,7 +173,13 @@ describe('the contract fails if', () => {
       let count = 0;
       return create(() => (count += 1));
     };
-    expect(await failing(contract(faulty))).toEqual([FROM_SNAPSHOT, NO_HISTORY, REPLACES_STATE, CONSISTENT_SNAPSHOTS]);
+    expect(await failing(contract(faulty))).toEqual([
+      FROM_SNAPSHOT,
+      NO_HISTORY,
+      REPLACES_STATE,
+      CONSISTENT_SNAPSHOTS,
+      FROM_BACKUP,
+    ]);
   });
 
   it('its restore keeps some of the old state', async () => {
@@ -203,6 +212,46 @@ describe('the contract fails if', () => {
         },
       }));
     expect(await failing(contract(delayed))).toEqual([CONSISTENT_SNAPSHOTS]);
+  });
+
+  it('its adapter drops the id of a command', async () => {
+    const forgetful = () => withMethods(create(), (inner) => ({ encode: (name, input) => inner.encode(name, input) }));
+    expect(await failing(only(ID_ONCE, forgetful))).toEqual([ID_ONCE]);
+  });
+
+  it('its adapter goes on after a halt', async () => {
+    const careless = () =>
+      withMethods(
+        create(() => Math.random()),
+        (inner) => ({
+          apply(entry) {
+            try {
+              return inner.apply(entry);
+            } catch {
+              return { status: 'repeated', index: entry.index };
+            }
+          },
+        }),
+      );
+    expect(await messageOf(only(AT_ANY_TIME, careless)[0]!)).toContain('appliedIndex after an entry');
+  });
+
+  it.each([
+    ['rows in an unknown table', () => create(undefined, { drop: ['tableOfAnotherProgram'] } as object)],
+    [
+      'another lineage',
+      () =>
+        withMethods(create(), (inner) => ({
+          store: Object.create(inner.store, { lineage: { value: 'things' } }) as Machine['store'],
+        })),
+    ],
+  ])('it takes a snapshot with %s', async (problem, faulty) => {
+    expect(await messageOf(only(FOREIGN, faulty)[0]!)).toContain(problem);
+  });
+
+  it('its adapter loads a backup like a snapshot', async () => {
+    const faulty = () => withMethods(create(), (inner) => ({ restoreBackup: (source) => inner.restore(source) }));
+    expect(await failing(only(FROM_BACKUP, faulty))).toEqual([FROM_BACKUP]);
   });
 
   it('batches give other results than single entries', async () => {
@@ -257,7 +306,7 @@ describe('the contract fails if', () => {
     const [check] = only(AT_ANY_TIME, () => create(() => Date.now()));
     await expect(check!.run()).rejects.toThrow(/seed: 7[\s\S]*Counterexample/);
     const message = await messageOf(check!);
-    expect(message).toContain('the state after entry');
+    expect(message).toContain('used Date.now');
     expect(message.match(/"name":"add"/g)?.length).toBeLessThanOrEqual(2);
   });
 });

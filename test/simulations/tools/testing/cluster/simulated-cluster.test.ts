@@ -6,6 +6,7 @@ import {
   type Counters,
   type SimulationOptions,
 } from '../../../../support/state-machines/counter-cluster.js';
+import { bytesOf } from '../../../../support/state-machines/row-machine.js';
 import { randomSeed } from '../../../../support/random/random-seed.js';
 
 /** The number of random seeds. */
@@ -22,7 +23,18 @@ function withMethod<K extends keyof Counters>(machine: Counters, name: K, method
   });
 }
 
+/** Loads a backup that has a counter of its own, at a high index and term. */
+async function loadBackup(machine: Counters): Promise<void> {
+  using old = createCounters();
+  old.apply({ index: 5000, term: 70, data: old.encode('add', { key: 'old', by: 1 }, { at: 0 }) });
+  await machine.restoreBackup(await bytesOf(old), { lineage: 'counters-2' });
+}
+
 describe('a simulated cluster', () => {
+  it('starts from a backup, and runs a retried command once', async () => {
+    expect(await simulateCounters(3, { initialize: loadBackup, retries: 'with an id' })).toBeGreaterThan(20);
+  });
+
   it(
     'keeps the guarantees of Raft and gives linearizable answers despite faults',
     async () => {
@@ -76,12 +88,41 @@ describe('the simulation', () => {
     return withMethod(machine, 'applyBatch', (entries) => machine.applyBatch(entries.toReversed()).toReversed());
   }
 
+  /** Ignores the error that halts an impure machine. */
+  function withIgnoredHalts(): Counters {
+    const machine = createCounters(() => Math.random());
+    const applyBatch: Counters['applyBatch'] = (entries) => {
+      try {
+        return machine.applyBatch(entries);
+      } catch {
+        return [];
+      }
+    };
+    return withMethod(withMethod(machine, 'applyBatch', applyBatch), 'apply', (entry) => applyBatch([entry])[0]!);
+  }
+
+  function withOwnLineages(): () => Counters {
+    let count = 0;
+    return () => createCounters(undefined, `lineage-${count++}`);
+  }
+
+  const exceptOnN2 = async (machine: Counters, node: string) => (node === 'n2' ? undefined : loadBackup(machine));
+
   it.each([
+    ['retries without an id', { retries: 'without an id' }, 3, /^seed \d+: no order explains/],
+    ['an adapter that ignores a halt', { create: withIgnoredHalts }, 1, /without applying entry .*seed/],
+    ['machines with different lineages', { create: withOwnLineages() }, 3, /does not descend .*seed/],
+    ['a machine that lacks the backup', { initialize: exceptOnN2 }, 1, /differs from other nodes .*seed/],
     ['nodes that forget their votes', { broken: 'forgets its vote' }, 30, /are both leaders in term .*seed/],
     ['leaders that commit alone', { broken: 'commits alone' }, 5, /a different entry .*seed/],
     ['answers before a sync', { broken: 'answers before it has synced' }, 10, /a different entry .*seed/],
     ['reads from nodes that are not the leader', { staleReads: true }, 3, /^seed \d+: no order explains/],
-    ['random results', { create: () => createCounters(() => (Math.random() < 0.1 ? 1 : 0)) }, 5, /another node .*seed/],
+    [
+      'random results',
+      { create: () => createCounters(() => (Math.random() < 0.1 ? 1 : 0)) },
+      1,
+      /used Math.random.*seed/,
+    ],
     ['entries applied in another order', { create: withReversedBatches }, 3, /another node .*seed/],
     ['state outside the store', { create: () => createCounters(hiddenCounter()) }, 5, /other node.*seed/],
   ] as readonly (readonly [string, SimulationOptions, number, RegExp])[])(
