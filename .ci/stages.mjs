@@ -182,7 +182,7 @@ export const SUBJECTS = {
     budget: 400,
     covers: [
       'raftd/',
-      'src/commands/',
+      'src/features/commands/',
       'src/features/erasure/',
       'src/features/state-',
       'src/fsm/',
@@ -206,7 +206,7 @@ export const SUBJECTS = {
   web: {
     budget: 300,
     covers: [
-      'src/commands/',
+      'src/features/commands/',
       'src/features/sessions/',
       'src/features/undo/',
       'src/query/',

@@ -14,7 +14,6 @@ const INNER = [...IN_MEMORY, 'storage', ...FEATURES, 'store'];
 /** A folder of `src` imports only from itself and those before it. */
 const LAYERS = [
   ...INNER,
-  'commands',
   'fsm',
   'tenants',
   ...['protocol', 'server', 'client', 'react'].map((name) => `web/${name}`),
@@ -30,6 +29,7 @@ const FACADES = [
   'query/facade',
   'store/facade',
   'features/sessions',
+  'features/commands',
   'features/timers/timer-statements',
   'storage/file/file-log', // only for those that RESTRICTED lists
 ];

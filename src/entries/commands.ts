@@ -13,8 +13,8 @@ export type {
   InputOf,
   UndoneCommand,
   Upcast,
-} from '../commands/command-types.js';
-export { commandOn, type DefineCommand, type DefineCommands } from '../commands/define-command.js';
-export { Rejection } from '../commands/rejection.js';
+} from '../features/commands/command-types.js';
+export { commandOn, type DefineCommand, type DefineCommands } from '../features/commands/define-command.js';
+export { Rejection } from '../features/commands/rejection.js';
 export type { Caller, TraceContext, User } from '../features/sessions/caller.js';
 export { readStale } from '../txn/reads/read-stale.js';

@@ -1,11 +1,11 @@
-import type { AnyCommand } from '../commands/command-types.js';
-import { Rejection } from '../commands/rejection.js';
-import type { Call } from '../commands/run-once.js';
+import type { AnyCommand } from '../features/commands/command-types.js';
+import { Rejection } from '../features/commands/rejection.js';
+import type { Call } from '../features/commands/run-once.js';
 import { checkInputSize, MemoirError, type ByteCodec } from '../core/facade.js';
 import type { HostedState } from '../store/facade.js';
 import { callCoder } from './call-encoding.js';
 import { decodeCommand, encodeCommand, type EncodedCommand } from './command-encoding.js';
-import { CommandInputCoder } from './command-input.js';
+import { CommandInputCoder } from '../features/commands/command-input.js';
 import { OUTBOX } from './outbox-command.js';
 import { RETRY_TIMER } from './retry-timer-command.js';
 import { SETUP_COMMANDS } from './setup.js';

@@ -3,15 +3,13 @@
 // - A record depends only on its entry and the release, so all nodes store the same one.
 // - A record never changes the outcome of its entry: one that cannot be stored loses its input.
 
-import type { AnyCommand } from '../commands/command-types.js';
-import { recordedPaths, warnOfSecrets, type RecordedPaths } from '../commands/recorded-secrets.js';
-import { idOfCall } from '../commands/run-once.js';
+import type { AnyCommand } from '../features/commands/command-types.js';
+import { NODE_USER } from '../features/commands/own-calls.js';
+import { recordedPaths, warnOfSecrets, type RecordedPaths } from '../features/commands/recorded-secrets.js';
+import { idOfCall } from '../features/commands/run-once.js';
 import { copyPlain, RECORDING, type Meta, type Warn } from '../core/facade.js';
 import { smallerRecording, type CommandRecorder, type HostedState, type StoredRecording } from '../store/facade.js';
 import type { DecodedCommand } from './command-coder.js';
-
-/** The user to whom the calls of `node.run` belong. */
-export const NODE_USER = { id: 'memoir.node' };
 
 export class EntryRecorder {
   readonly #recorders: ReadonlyMap<string, CommandRecorder>;

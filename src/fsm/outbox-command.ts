@@ -1,6 +1,6 @@
 import * as t from 'io-ts';
 
-import type { AnyCommand } from '../commands/command-types.js';
+import type { AnyCommand } from '../features/commands/command-types.js';
 
 /** The built-in command that changes the outbox. Only the machines of nodes have it. */
 export const OUTBOX = 'memoir.outbox';

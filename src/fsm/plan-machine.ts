@@ -1,4 +1,4 @@
-import type { AnyCommand } from '../commands/command-types.js';
+import type { AnyCommand } from '../features/commands/command-types.js';
 import {
   checkOptionNames,
   CURRENT_RULES,
@@ -82,6 +82,7 @@ export function planMachine(options: MachineOptions, hosting: Hosting | undefine
     idWindow: 1,
     drop: DROP_UNDEFINED,
     ...rest,
+    commands,
     ...(isActive && effects !== undefined && { effects }),
     ...unguardedOnError(options),
     stateHash: options.stateHash ?? true,
@@ -143,7 +144,7 @@ function hostingSettings(
   };
 }
 
-const OWN_OPTIONS = ['commands', 'previous', 'onInvalid', 'contiguous'];
+const OWN_OPTIONS = ['previous', 'onInvalid', 'contiguous'];
 
 /** The options of a store that a state machine lacks, and what to do instead. */
 const REFUSED: Readonly<Record<string, string>> = {

@@ -1,6 +1,6 @@
 import * as t from 'io-ts';
 
-import type { AnyCommand } from '../commands/command-types.js';
+import type { AnyCommand } from '../features/commands/command-types.js';
 import type { MachineSetup } from '../store/facade.js';
 
 /** The built-in command that retries a parked timer. Only the machines of nodes have it, from `WRITE_SET_RULES` on. */

@@ -1,6 +1,6 @@
 import * as t from 'io-ts';
 
-import type { AnyCommand } from '../commands/command-types.js';
+import type { AnyCommand } from '../features/commands/command-types.js';
 import { decodeCommand, encodeCommand } from './command-encoding.js';
 
 /** The built-in command that carries a write set. Only the machines of nodes have it. Entries store its name. */

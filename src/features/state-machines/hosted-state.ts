@@ -20,6 +20,8 @@ import type { ExpiryParts } from '../expiry/expiry-feature.js';
 import type { EventParts } from '../events/events-feature.js';
 import { writeStall } from '../memory-budget/write-stall.js';
 import type { CommandRecorder, RecorderCommand } from '../recorded-commands/command-recorder.js';
+import type { AnyCommand } from '../commands/command-types.js';
+import { setCommands, type CommandSettings } from '../commands/commands-feature.js';
 import { createRecorders } from '../recorded-commands/create-recorders.js';
 import { checkReferencesInSlices } from '../references/check-stored-references.js';
 import { checkRows, type CheckedParts } from '../schema-changes/check-rows.js';
@@ -40,7 +42,7 @@ interface HostedSettings {
 
 export type HostedParts = EventParts &
   CheckedParts &
-  ExpiryParts & { readonly settings: DigestedSettings & EnvironmentSettings & HostedSettings };
+  ExpiryParts & { readonly settings: DigestedSettings & EnvironmentSettings & HostedSettings & CommandSettings };
 
 /** The content of an internal batch of a node, which no command wrote. */
 export interface InternalWrites {
@@ -146,6 +148,11 @@ export class HostedState {
   /** Undefined in production mode. */
   get purityWatch(): PurityWatch | undefined {
     return this.#parts.settings.purityWatch;
+  }
+
+  /** Replaces the commands in the settings of the store. */
+  setCommands(commands: Readonly<Record<string, AnyCommand>>): void {
+    setCommands(this.#parts.settings, commands, this.#parts.settings);
   }
 
   /** As `createRecorders`, for the tables of this store. */

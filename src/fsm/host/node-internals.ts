@@ -1,4 +1,4 @@
-import type { AnyCommand } from '../../commands/command-types.js';
+import type { AnyCommand } from '../../features/commands/command-types.js';
 import type { Tables } from '../../core/facade.js';
 import type { ReplicatedFsm } from '../replicated-fsm.js';
 import type { Answer } from '../types.js';

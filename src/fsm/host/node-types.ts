@@ -1,4 +1,4 @@
-import type { AnswerOf, Commands, InputOf, RecordingOptions } from '../../commands/command-types.js';
+import type { AnswerOf, Commands, InputOf, RecordingOptions } from '../../features/commands/command-types.js';
 import type { EventSchemas, LogPlan, NoEvents, Tables } from '../../core/facade.js';
 import type { User } from '../../features/sessions/caller.js';
 import type {

@@ -1,4 +1,4 @@
-import type { Commands } from '../../commands/command-types.js';
+import type { Commands } from '../../features/commands/command-types.js';
 import {
   detached,
   MemoirError,
@@ -111,7 +111,7 @@ const NODE_OPTIONS: readonly string[] = [
   'rejectEntries',
 ];
 
-const RELEASE_OPTIONS = ['release', 'checksum', 'commands', 'record', 'subscriptions', 'skipBackfill', 'rebuild'];
+const RELEASE_OPTIONS = ['release', 'checksum', 'subscriptions', 'skipBackfill', 'rebuild'];
 
 /** Options of `createFsm` that cannot be set, because a node relies on their defaults. */
 const FIXED_OPTIONS = ['onInvalid', 'contiguous', 'stateHash'];

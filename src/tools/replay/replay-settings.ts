@@ -1,4 +1,4 @@
-import type { AnyCommand } from '../../commands/command-types.js';
+import type { AnyCommand } from '../../features/commands/command-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
 import { FORK_LINK, type ForkLink } from '../../features/merge/fork-link.js';
 import { checkTypes } from '../../features/merge/run-merge.js';

@@ -1,4 +1,4 @@
-import type { Commands } from '../../commands/command-types.js';
+import type { Commands } from '../../features/commands/command-types.js';
 import type { Abort } from '../../platform/async/abort.js';
 import type { Batch, Change, Meta } from '../../log/batch.js';
 import type { Skipped } from '../../log/history/skipped.js';

@@ -1,4 +1,4 @@
-import type { Commands } from '../../commands/command-types.js';
+import type { Commands } from '../../features/commands/command-types.js';
 import type { Entry, Fsm } from '../../fsm/types.js';
 import { MemoirError, type Tables } from '../../core/facade.js';
 import { COMPACT, internalsOf } from '../../store/facade.js';

@@ -1,7 +1,7 @@
 import type { Observable } from 'rxjs';
 
 import type { KeyOf, Position, RowOf, Tables, View } from '../../core/facade.js';
-import type { AnswerOf, InputOf } from '../../commands/command-types.js';
+import type { AnswerOf, InputOf } from '../../features/commands/command-types.js';
 import type { User } from '../../features/sessions/caller.js';
 import type { HistoryChange, RowHistoryOptions } from '../protocol/history.js';
 import type { Problem } from '../protocol/problem.js';

@@ -1,4 +1,4 @@
-import type { AnswerOf, InputOf } from '../../commands/command-types.js';
+import type { AnswerOf, InputOf } from '../../features/commands/command-types.js';
 import type { Position } from '../../core/facade.js';
 import type { User } from '../../features/sessions/caller.js';
 import type { Query } from '../../query/facade.js';

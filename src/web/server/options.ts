@@ -1,4 +1,4 @@
-import type { Commands, RecordingOptions } from '../../commands/command-types.js';
+import type { Commands, RecordingOptions } from '../../features/commands/command-types.js';
 import type { Answer } from '../../fsm/types.js';
 import type { EventSchemas, NoEvents, Tables } from '../../core/facade.js';
 import type { TraceContext, User } from '../../features/sessions/caller.js';

@@ -1,4 +1,4 @@
-import type { Commands } from '../../commands/command-types.js';
+import type { Commands } from '../../features/commands/command-types.js';
 import { warnOnce, type EventSchemas, type NoEvents, type Tables } from '../../core/facade.js';
 import { NODE, type NodeInternals } from '../../fsm/host/node-internals.js';
 import { HALTED, type ReplicatedFsm } from '../../fsm/replicated-fsm.js';

@@ -1,4 +1,5 @@
-import { binarySearch, isPlainObject } from '../../../core/facade.js';
+import { binarySearch } from '../../../core/facade.js';
+import { hashOf, mix } from '../../../features/commands/plain-hash.js';
 import type { HostedState } from '../../../store/facade.js';
 import type { ReplicatedFsm } from '../../replicated-fsm.js';
 import type { Answer } from '../../types.js';
@@ -7,9 +8,6 @@ import type { Check } from '../envelope.js';
 
 /** The maximum number of digests in one entry: about 100 kB, or twice that with parked timers. */
 const CHECK_MAX = 8192;
-
-/** Results are hashed only to this depth, so that cyclic results can be hashed too. */
-const DEPTH_MAX = 8;
 
 /** Checked entries that keep their samples, so that a node that starts between two checks can be compared. */
 const ENTRIES_KEPT = 4096;
@@ -167,34 +165,4 @@ function sampleOf({ index, whole, withoutTexts }: Outcome): Sample {
 function find<S extends Pick<Sample, 'index'>>(samples: readonly S[], index: number): S | undefined {
   const found = samples[binarySearch(0, samples.length, (at) => samples[at]!.index >= index)];
   return found?.index === index ? found : undefined;
-}
-
-/** A step of FNV-1a, with a rotation so that high bits count, too. Nodes of all versions must agree on it. */
-function mix(hash: number, word: number): number {
-  return Math.imul(((hash << 5) | (hash >>> 27)) ^ word, 0x01000193);
-}
-
-/** Hashes the plain data in any value. The order of an object's fields does not count. */
-export function hashOf(value: unknown, depth = 0): number {
-  if (value === undefined || depth > DEPTH_MAX) return 0;
-  let hash = 1;
-  if (
-    typeof value === 'string' ||
-    typeof value === 'number' ||
-    typeof value === 'boolean' ||
-    typeof value === 'bigint'
-  ) {
-    const text = String(value);
-    for (let i = 0; i < text.length; i++) hash = mix(hash, text.charCodeAt(i));
-  } else if (Array.isArray(value)) {
-    for (const item of value) hash = mix(hash, hashOf(item, depth + 1));
-  } else if (value instanceof Uint8Array) {
-    for (const byte of value) hash = mix(hash, byte);
-  } else if (value instanceof Date) {
-    hash = hashOf(value.getTime());
-  } else if (isPlainObject(value)) {
-    for (const name in value)
-      if (value[name] !== undefined) hash = (hash + mix(hashOf(name), hashOf(value[name], depth + 1))) | 0;
-  }
-  return hash;
 }

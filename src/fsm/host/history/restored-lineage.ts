@@ -3,7 +3,7 @@
 // snapshots, even after a restart.
 
 import { lineageOfCopy } from '../../../core/facade.js';
-import { hashOf } from '../applying/outcome-digests.js';
+import { hashOf } from '../../../features/commands/plain-hash.js';
 import type { HistoryEnd } from './serve-history.js';
 
 const CHECKSUM_DIGITS = 8;

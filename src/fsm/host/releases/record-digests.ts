@@ -1,10 +1,10 @@
 // All nodes must store the same records, so the options that shape them are among the digests of a release. A release
 // that does not record has none of these digests.
 
-import type { CommandRecordingOptions } from '../../../commands/command-types.js';
+import type { CommandRecordingOptions } from '../../../features/commands/command-types.js';
 import { RECORD_DIGEST, type Digests } from '../../../store/facade.js';
 import type { AnyFsmOptions } from '../../fsm-options.js';
-import { hashOf } from '../applying/outcome-digests.js';
+import { hashOf } from '../../../features/commands/plain-hash.js';
 
 interface Declaration {
   readonly fields: object;

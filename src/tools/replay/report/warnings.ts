@@ -3,7 +3,7 @@
 import type { Tables } from '../../../codecs/definitions/table-types.js';
 import { TIMERS_TABLE } from '../../../codecs/schema/table-roles.js';
 import { equalPlain } from '../../../codecs/values/equality.js';
-import { Rejection } from '../../../commands/rejection.js';
+import { Rejection } from '../../../features/commands/rejection.js';
 import { followersOf } from '../../../features/erasure/refolding/followers.js';
 import { GENERATED_KEY } from '../../../features/merge/fork-timers.js';
 import type { ReplayWarning } from '../../../features/merge/merge-types.js';

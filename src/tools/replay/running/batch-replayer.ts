@@ -3,8 +3,8 @@
 // - The base of the fork moves with that commit, so a replay can stop anywhere, and a merge or a replay can follow.
 // - What a handler or a constraint throws is an outcome. A failure of the fork, its log or `resolve` ends the replay.
 
-import { Rejection, rejectionReason } from '../../../commands/rejection.js';
-import { optionalDetails } from '../../../commands/run-once.js';
+import { Rejection, rejectionReason } from '../../../features/commands/rejection.js';
+import { optionalDetails } from '../../../features/commands/run-once.js';
 import type { AnyConflict, AnyResolve } from '../../../features/merge/conflicts.js';
 import type { RecordedOutcome } from '../../../features/recorded-commands/recorded-command.js';
 import type { AnyBatch, Meta } from '../../../log/batch.js';

@@ -1,4 +1,4 @@
-import type { AnyCommand } from '../../../commands/command-types.js';
+import type { AnyCommand } from '../../../features/commands/command-types.js';
 import { inputReader, type ReadInput } from '../../../web/protocol/command-input.js';
 import { ServedCommand } from '../../../web/server/commands/served-command.js';
 import { sameCommonParts } from '../report/comparison.js';

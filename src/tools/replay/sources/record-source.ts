@@ -1,4 +1,4 @@
-import type { AnyCommand } from '../../../commands/command-types.js';
+import type { AnyCommand } from '../../../features/commands/command-types.js';
 import { recordedCommand } from '../../../features/recorded-commands/recorded-command.js';
 import { storedRecordOf } from '../../../features/recorded-commands/stored-record.js';
 import type { AnyBatch, Meta } from '../../../log/batch.js';

@@ -12,7 +12,7 @@
 
 import { MemoirError, type Position } from '../../../core/facade.js';
 // Not imported from the entry point: the package would then have this code in one chunk with the state machine.
-import { rejectionOfRefusal, type Rejection } from '../../../commands/rejection.js';
+import { rejectionOfRefusal, type Rejection } from '../../../features/commands/rejection.js';
 import { sequenceId } from '../../../features/sessions/caller.js';
 import type { CommandOutcome } from '../../protocol/commands.js';
 import type { Refusal } from '../../../features/sessions/outcomes.js';

@@ -1,4 +1,4 @@
-import type { AnyCommand } from '../../../commands/command-types.js';
+import type { AnyCommand } from '../../../features/commands/command-types.js';
 import { createRecorders } from '../../../store/facade.js';
 import { detached, platform, SESSIONS } from '../../../core/facade.js';
 import { ENCODE_CALL, type ReplicatedFsm } from '../../../fsm/replicated-fsm.js';

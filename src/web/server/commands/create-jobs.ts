@@ -1,5 +1,5 @@
-import { warnOfSecrets } from '../../../commands/recorded-secrets.js';
-import { expiredRefusal, idOfCall, refusalOf, type Call } from '../../../commands/run-once.js';
+import { warnOfSecrets } from '../../../features/commands/recorded-secrets.js';
+import { expiredRefusal, idOfCall, refusalOf, type Call } from '../../../features/commands/run-once.js';
 import { MemoirError, platform, type Steps, type Warn } from '../../../core/facade.js';
 import type { CommandRecorder } from '../../../store/facade.js';
 import type { Refusal } from '../../../features/sessions/outcomes.js';

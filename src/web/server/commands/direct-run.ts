@@ -2,7 +2,7 @@
 // outcomes and records of any other. Only what guards the server from the network is left out: the check of origins,
 // `authenticate`, `disconnect`, and the limits on rates and connections.
 
-import { rejectionOfRefusal } from '../../../commands/rejection.js';
+import { rejectionOfRefusal } from '../../../features/commands/rejection.js';
 import { checkOptions, MemoirError, onAbort, show } from '../../../core/facade.js';
 import type { CommandOutcome, CommandsResponse } from '../../protocol/commands.js';
 import { readWire, toWire } from '../../protocol/wire-values.js';

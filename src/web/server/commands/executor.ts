@@ -1,4 +1,4 @@
-import type { Call, CallResult } from '../../../commands/run-once.js';
+import type { Call, CallResult } from '../../../features/commands/run-once.js';
 import type { Meta, Position, Tables, Transaction } from '../../../core/facade.js';
 import type { StoredRecording } from '../../../store/facade.js';
 import type { CommandRequest } from './command-request.js';

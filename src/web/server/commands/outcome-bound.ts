@@ -10,8 +10,8 @@
 // - Only a command deletes confirmed outcomes, and on a state machine expired ones. So a user without room may run one
 //   that deletes some, if that leaves less than the user held on first running out of room.
 
-import { FORGET_MAX, type Call } from '../../../commands/run-once.js';
-import type { SessionTables } from '../../../commands/session-tables.js';
+import { FORGET_MAX, type Call } from '../../../features/commands/run-once.js';
+import type { SessionTables } from '../../../features/commands/session-tables.js';
 import { COMMAND_IDS, OUTCOMES, QUOTA_WARNING_SHARE, SESSIONS, type View } from '../../../core/facade.js';
 import type { ServerParts } from '../route.js';
 import type { Job } from './executor.js';

@@ -1,4 +1,4 @@
-import type { SessionTables } from '../../../commands/session-tables.js';
+import type { SessionTables } from '../../../features/commands/session-tables.js';
 import type { HistoryStamp } from '../../../core/facade.js';
 import { type Steps, type View } from '../../../core/facade.js';
 import type { StateListener } from '../resources/store-states.js';

@@ -5,7 +5,7 @@
 //   batches are added while the state is still being read.
 // - It depends only on the rows, so each process has the same for the same state, also after a restart.
 
-import type { SessionTables } from '../../../commands/session-tables.js';
+import type { SessionTables } from '../../../features/commands/session-tables.js';
 import { COMMAND_IDS, OUTCOMES, SESSIONS, type Steps, type View } from '../../../core/facade.js';
 import { measure } from './measure.js';
 

@@ -1,5 +1,5 @@
-import type { AnyCommand, AnyUndoOptions, CommandRecordingOptions } from '../../../commands/command-types.js';
-import { recordedPaths, type RecordedPaths } from '../../../commands/recorded-secrets.js';
+import type { AnyCommand, AnyUndoOptions, CommandRecordingOptions } from '../../../features/commands/command-types.js';
+import { recordedPaths, type RecordedPaths } from '../../../features/commands/recorded-secrets.js';
 import { inputReader, type ReadInput } from '../../protocol/command-input.js';
 import { CONFIRM, type WireCommand } from '../../protocol/commands.js';
 import { digestOfInput } from '../../protocol/definitions.js';

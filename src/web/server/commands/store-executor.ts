@@ -1,5 +1,5 @@
-import { isRefusedWrite, Rejection, rejectionReason } from '../../../commands/rejection.js';
-import { infoOfCall, metaOfCall, refusalAfter, runOnce, type CallResult } from '../../../commands/run-once.js';
+import { isRefusedWrite, Rejection, rejectionReason } from '../../../features/commands/rejection.js';
+import { infoOfCall, metaOfCall, refusalAfter, runOnce, type CallResult } from '../../../features/commands/run-once.js';
 import {
   cloneData,
   MemoirError,

@@ -6,8 +6,8 @@
 // 4. A conflict tells the caller only the name of the caller's own command.
 // 5. Reading the log is a job of the scheduler, so a user has one such read at a time, and users take turns.
 
-import type { AnyUndoOptions, UndoneCommand } from '../../../commands/command-types.js';
-import { isRefusedWrite, Rejection } from '../../../commands/rejection.js';
+import type { AnyUndoOptions, UndoneCommand } from '../../../features/commands/command-types.js';
+import { isRefusedWrite, Rejection } from '../../../features/commands/rejection.js';
 import { checkStep, MemoirError, settled, type Steps, type Tables, type Transaction } from '../../../core/facade.js';
 import {
   COMMAND_STACKS,

@@ -1,5 +1,5 @@
 import { detached } from '../../../core/facade.js';
-import type { ViolatedIndex } from '../../../commands/rejection.js';
+import type { ViolatedIndex } from '../../../features/commands/rejection.js';
 import type { User } from '../../../features/sessions/caller.js';
 import type { Refusal } from '../../../features/sessions/outcomes.js';
 import { readerOf } from '../../../query/facade.js';

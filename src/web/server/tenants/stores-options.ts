@@ -1,4 +1,4 @@
-import type { Commands } from '../../../commands/command-types.js';
+import type { Commands } from '../../../features/commands/command-types.js';
 import type { EventSchemas, NoEvents, Tables } from '../../../core/facade.js';
 import type { User } from '../../../features/sessions/caller.js';
 import type { RequestHead } from '../http/exchange.js';

@@ -1,8 +1,11 @@
 import * as t from 'io-ts';
 
-import { COMMAND_IDS, OUTCOMES, SESSIONS, table, type Table, type View } from '../core/facade.js';
-import type { User } from '../features/sessions/caller.js';
-import type { Refusal } from '../features/sessions/outcomes.js';
+import type { Table } from '../../codecs/definitions/table-types.js';
+import { COMMAND_IDS, OUTCOMES, SESSIONS } from '../../codecs/schema/table-roles.js';
+import { table } from '../../core/table.js';
+import type { View } from '../../engine/views/view-types.js';
+import type { User } from '../sessions/caller.js';
+import type { Refusal } from '../sessions/outcomes.js';
 
 /** The value of an accepted command, or the refusal of a rejected one. */
 export interface StoredOutcome {

@@ -1,14 +1,10 @@
-import {
-  MemoirError,
-  purely,
-  valueCoder,
-  type ByteCodec,
-  type Codec,
-  type StandardSchema,
-  type ValueCoder,
-} from '../core/facade.js';
-import type { HostedState } from '../store/facade.js';
-import type { CommandOptions } from '../commands/command-types.js';
+import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
+import { valueCoder, type ValueCoder } from '../../codecs/schema/value-coder.js';
+import type { StandardSchema } from '../../codecs/standard-schema/standard-schema.js';
+import type { Codec } from '../../codecs/values/codec.js';
+import { MemoirError, type ErrorFields } from '../../platform/errors.js';
+import { purely } from '../../platform/runtime/purity-guard.js';
+import type { CommandOptions } from './command-types.js';
 
 const NAME_BYTES_MAX = 255;
 const VERSION_MAX = 0xffff;
@@ -19,11 +15,15 @@ interface InputDefinition {
   readonly options: CommandOptions<unknown>;
 }
 
-interface InputEncoding {
+interface PurityWatch {
+  watch<P extends unknown[], A>(run: (...args: P) => A, subject: string, fields: ErrorFields): (...args: P) => A;
+}
+
+export interface InputEncoding {
   readonly codec: ByteCodec;
   /** If true, upcasts throw `ImpureFold` when they read a clock or anything else that differs between nodes. */
   readonly development: boolean;
-  readonly purityWatch?: HostedState['purityWatch'];
+  readonly purityWatch?: PurityWatch | undefined;
 }
 
 /** Encodes the inputs of a command, and decodes them in every version, converted to the current one. */

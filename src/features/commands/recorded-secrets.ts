@@ -1,4 +1,6 @@
-import { isPlainObject, MemoirError, type Warn } from '../core/facade.js';
+import { isPlainObject } from '../../codecs/values/plain-data.js';
+import { MemoirError } from '../../platform/errors.js';
+import type { Warn } from '../../platform/warnings.js';
 import type { AnyCommand, CommandRecordingOptions } from './command-types.js';
 
 /** Suffixes of field paths that suggest a secret, such as `newPassword`, `api_key` and `card.number`. */

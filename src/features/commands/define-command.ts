@@ -1,15 +1,11 @@
-import {
-  MemoirError,
-  outputCodec,
-  type Codec,
-  type EventSchemas,
-  type NoEvents,
-  type Schema,
-  type StandardSchema,
-  type Tables,
-  type TypeOf,
-} from '../core/facade.js';
-import type { User } from '../features/sessions/caller.js';
+import type { Events as EventSchemas, NoEvents } from '../../codecs/definitions/event-types.js';
+import type { Tables } from '../../codecs/definitions/table-types.js';
+import { outputCodec } from '../../codecs/standard-schema/output-codec.js';
+import type { StandardSchema } from '../../codecs/standard-schema/standard-schema.js';
+import type { Schema } from '../../codecs/standard-schema/standard-types.js';
+import type { Codec, TypeOf } from '../../codecs/values/codec.js';
+import { MemoirError } from '../../platform/errors.js';
+import type { User } from '../sessions/caller.js';
 import { Rejection } from './rejection.js';
 import type {
   CallInfo,

@@ -1,18 +1,13 @@
-import type {
-  Change,
-  Codec,
-  DomainEvent,
-  EventSchemas,
-  NoEvents,
-  StandardSchema,
-  Tables,
-  Transaction,
-  TypeOf,
-  WrittenOf,
-} from '../core/facade.js';
-import type { PersonalFields } from '../store/facade.js';
-import type { Caller, TraceContext, User } from '../features/sessions/caller.js';
-import type { Refusal } from '../features/sessions/outcomes.js';
+import type { DomainEvent, Events as EventSchemas, NoEvents } from '../../codecs/definitions/event-types.js';
+import type { Tables } from '../../codecs/definitions/table-types.js';
+import type { StandardSchema } from '../../codecs/standard-schema/standard-schema.js';
+import type { WrittenOf } from '../../codecs/standard-schema/standard-types.js';
+import type { Codec, TypeOf } from '../../codecs/values/codec.js';
+import type { Change } from '../../log/batch.js';
+import type { Transaction } from '../../txn/transaction-types.js';
+import type { PersonalFields } from '../../codecs/definitions/personal-fields.js';
+import type { Caller, TraceContext, User } from '../sessions/caller.js';
+import type { Refusal } from '../sessions/outcomes.js';
 
 /** The third argument of a command handler: the command's entry in the replicated log. */
 export interface EntryInfo {

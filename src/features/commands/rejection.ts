@@ -1,5 +1,7 @@
-import { MemoirError, messageOf, recognizeAcrossCopies, type ErrorCode } from '../core/facade.js';
-import type { Refusal } from '../features/sessions/outcomes.js';
+import { messageOf } from '../../platform/error-message.js';
+import { MemoirError, type ErrorCode } from '../../platform/errors.js';
+import { recognizeAcrossCopies } from '../../platform/runtime/copies.js';
+import type { Refusal } from '../sessions/outcomes.js';
 
 /**
  * Throw this error in a command handler to reject the command and roll back its writes. The answer of a state machine

@@ -1,6 +1,9 @@
-import { COMMAND_IDS, MemoirError, OUTCOMES, SESSIONS, type Meta, type Transaction } from '../core/facade.js';
-import { callInfo, sequenceId, type TraceContext, type User } from '../features/sessions/caller.js';
-import { ERASED_DIGEST, type Refusal } from '../features/sessions/outcomes.js';
+import { COMMAND_IDS, OUTCOMES, SESSIONS } from '../../codecs/schema/table-roles.js';
+import type { Meta } from '../../log/batch.js';
+import { MemoirError } from '../../platform/errors.js';
+import type { Transaction } from '../../txn/transaction-types.js';
+import { callInfo, sequenceId, type TraceContext, type User } from '../sessions/caller.js';
+import { ERASED_DIGEST, type Refusal } from '../sessions/outcomes.js';
 import { rejectionReason } from './rejection.js';
 import type { SessionTables, StoredOutcome } from './session-tables.js';
 import type { CallAnswer } from './command-types.js';
@@ -101,8 +104,12 @@ function runById(tx: Tx, call: IdCall, run: () => unknown): CallResult {
 
 function outcomeOf({ refusal }: Call, run: () => unknown): CallResult {
   if (refusal !== undefined) return { kind: 'new', value: undefined, refusal };
-  const value = run();
-  if (!(value instanceof Promise)) return { kind: 'new', value, refusal };
+  return { kind: 'new', value: refusePromise(run()), refusal };
+}
+
+/** Returns the result of a handler. @throws `AsyncBody` */
+export function refusePromise(value: unknown): unknown {
+  if (!(value instanceof Promise)) return value;
   // Ignore the promise's rejection: the handler fails when it resumes, because its transaction has ended.
   value.catch(() => undefined);
   throw new MemoirError('AsyncBody', 'the handler of a command must be synchronous, but returned a promise');

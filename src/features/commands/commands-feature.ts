@@ -1,0 +1,46 @@
+import { isObject } from '../../codecs/values/codec.js';
+import { invalidDefinition as invalid, show } from '../../platform/errors.js';
+import { CommandInputCoder, type InputEncoding } from './command-input.js';
+import type { AnyCommand, RecordingOptions } from './command-types.js';
+
+export interface CommandSettings {
+  /** The commands of the program by name. In a state machine, `setCommands` can replace the entries of both maps. */
+  readonly commands: ReadonlyMap<string, AnyCommand>;
+  /** Checks, encodes and upcasts the inputs of each command. */
+  readonly commandInputs: ReadonlyMap<string, CommandInputCoder>;
+}
+
+/** The options that a store shares with a node. */
+export interface CommandStoreOptions {
+  /** The commands by name, defined with `commandOn` of `memoir/commands`. `run` runs them. Default: none. */
+  readonly commands?: Readonly<Record<string, { readonly handler: (...args: never) => unknown }>>;
+  /** Stores the name and input of each command of `run` in its batch, for audits and `replay`. Default: false. */
+  readonly record?: boolean | RecordingOptions;
+}
+
+/** @throws `DefinitionInvalid` */
+export function commandSettings({ commands = {} }: CommandStoreOptions, encoding: InputEncoding): CommandSettings {
+  if (!isObject(commands) || Array.isArray(commands))
+    throw invalid('commands', `must be an object of commands by name, got ${show(commands)}`);
+  const settings = { commands: new Map(), commandInputs: new Map() };
+  setCommands(settings, commands as Readonly<Record<string, AnyCommand>>, encoding);
+  return settings;
+}
+
+/** Replaces the commands, for a release of a node that changes nothing else. @throws `DefinitionInvalid` */
+export function setCommands(
+  settings: CommandSettings,
+  given: Readonly<Record<string, AnyCommand>>,
+  encoding: InputEncoding,
+): void {
+  const commands = settings.commands as Map<string, AnyCommand>;
+  const inputs = settings.commandInputs as Map<string, CommandInputCoder>;
+  commands.clear();
+  inputs.clear();
+  for (const [name, command] of Object.entries(given)) {
+    if (typeof (command as Partial<AnyCommand> | undefined)?.handler !== 'function')
+      throw invalid(`commands.${name}`, 'must be defined with commandOn of memoir/commands');
+    commands.set(name, command);
+    inputs.set(name, new CommandInputCoder(name, command, encoding));
+  }
+}

@@ -1,0 +1,45 @@
+// The calls that a program makes itself, with `run` or a timer. Stores and nodes make them alike, so that an id
+// stays valid when a store moves into a cluster.
+
+import { MemoirError, show } from '../../platform/errors.js';
+import { checkCommand } from '../../txn/body-result.js';
+import { callInfo } from '../sessions/caller.js';
+import type { AnyCommand, CommandRecordingOptions, EntryInfo } from './command-types.js';
+import { hashOf } from './plain-hash.js';
+import { refusePromise, type IdCall } from './run-once.js';
+
+/** The user to whom these calls belong. */
+export const NODE_USER = { id: 'memoir.node' };
+
+/** How long an id is remembered, in ms. A server has the same default. */
+const RETENTION_MS = 24 * 3_600_000;
+
+const ID_LENGTH_MAX = 256;
+
+/** @param input as the caller has passed it @throws `OptionInvalid` */
+export function callWithId(name: string, command: AnyCommand, input: unknown, id: unknown): IdCall {
+  if (typeof id !== 'string' || id === '' || id.length > ID_LENGTH_MAX || !id.isWellFormed())
+    throw new MemoirError('OptionInvalid', `id must be a text of 1 to ${ID_LENGTH_MAX} characters, got ${show(id)}`);
+  const { omit } = command.options as CommandRecordingOptions<unknown>;
+  // An input with `omit` is not hashed, because even a stored digest of 16 bits could reveal a short secret.
+  const digest = hashOf([name, omit === undefined ? input : null]) >>> 16;
+  return { user: NODE_USER, retentionMs: RETENTION_MS, id, digest };
+}
+
+/**
+ * Runs a handler in an open transaction as `NODE_USER`, and returns its result. It stores no outcome.
+ *
+ * @param input a decoded input, which the handler may modify
+ * @param id unique to this call, because `newId` and `idFor` derive their UUIDs from it
+ * @param entry the position of the entry, in a state machine
+ */
+export function runInTransaction(
+  tx: { readonly at: number },
+  { handler }: Pick<AnyCommand, 'handler'>,
+  input: unknown,
+  id: string,
+  entry?: Pick<EntryInfo, 'index' | 'term'>,
+): unknown {
+  const info = callInfo({ ...NODE_USER }, id, tx.at, entry?.index, entry?.term);
+  return refusePromise(checkCommand(tx, handler(tx as never, input as never, info)));
+}
