@@ -3,7 +3,7 @@ import * as z from 'zod';
 
 import { commandOn } from '../../../../../src/entries/commands.js';
 import { projection, table } from '../../../../../src/entries/index.js';
-import type { Event, Tx } from '../../../../model/harness/store-types.js';
+import type { Event, Row, Tx } from '../../../../model/harness/store-types.js';
 import { Job, testCluster, v1, v2 } from '../../../../support/state-machines/nodes.js';
 
 it('keeps what a release retires, until a later release accounts for it in another way', async () => {
@@ -59,6 +59,32 @@ it.each(['retired', 'drop'])('does not fold a projection again without an event 
   expect(await node.read((db) => (db as unknown as Tx)['members']!.get('eve'))).toBeUndefined();
 });
 
+it('does not activate a release that loses values of a field that it defines', async () => {
+  const { open } = testCluster();
+  const text = z.string().optional();
+  const releaseWith = (name: string, options?: object) => {
+    const card = z.object({ t: z.literal('card'), [name]: text });
+    const pay = z.union([card, z.object({ t: z.literal('bank'), ref: text })]);
+    const User = z.object({ id: z.string(), mail: text, pay });
+    const tables = { users: table(User, { primaryKey: 'id', ...options }) };
+    return { tables, commands: { put: commandOn(tables)(User, (tx, row) => void tx.users.put(row)) } };
+  };
+  const first = { ...releaseWith('ref'), release: 1 };
+  let node = await open('n1', first);
+  await node.run('put', { id: 'a', mail: 'm', pay: { t: 'card', ref: 'r' } });
+  const deploy = async (release: object) => {
+    await node.close();
+    node = await open('n1', { ...release, release: 2, previous: first, activation: 'manual' });
+    await node.activate();
+  };
+  const forgetful = { users: { 2: ({ id, pay }: Row) => ({ id, pay }) } };
+  await expect(deploy({ ...first, migrate: forgetful })).rejects.toThrow('users.mail is stored, but the new');
+  await expect(deploy(releaseWith('token'))).rejects.toThrow('users.pay.ref is stored in a branch');
+  await deploy(releaseWith('token', { fields: { 'pay.token': { aliases: ['ref'] } } }));
+  const row = await node.read((db) => (db as unknown as Tx)['users']!.get('a'));
+  expect(row).toEqual({ id: 'a', mail: 'm', pay: { t: 'card', token: 'r' } });
+});
+
 it.each<[string, (row: { id: string; name?: string }) => object]>([
   ['passes on', (row) => ({ ...row })],
   ['reads and passes on', (row) => ({ ...row, id: row.name === '' ? '' : row.id })],
@@ -72,4 +98,29 @@ it.each<[string, (row: { id: string; name?: string }) => object]>([
   const second = { release: 2, tables: { jobs }, commands: { count: v1.commands.count }, previous: v1 };
   const node = await open('n1', { ...second, migrate: { jobs: { 2: step } }, activation: 'manual' });
   await expect(node.activate()).rejects.toThrow('drop: ["jobs.name"]');
+});
+
+it('does not repair a projection without a retired field of an event', async () => {
+  const { open } = testCluster({ hasFolders: true });
+  const Member = z.object({ id: z.string(), mail: z.string().optional() });
+  const on = { Joined: (tx: Tx, { data }: Event) => void tx['members']!.put(data) };
+  const tables = { members: table(Member, { primaryKey: 'id' }) };
+  const folding = (events: object) => ({
+    ...v1,
+    events,
+    projections: [projection({ name: 'members', events, tables, on })],
+  });
+  const join = commandOn(v1.tables, { Joined: Member })(Member, (tx, data) => void tx.emit('Joined', data));
+  const first = { ...folding({ Joined: Member }), commands: { join } };
+  const ada = { id: 'ada', mail: 'ada@example.org' };
+  const old = await open('n1', first);
+  await old.run('join', ada);
+  await old.close();
+  const messages: string[] = [];
+  const onError = ({ message }: Error) => void messages.push(message);
+  const second = { ...folding({ Joined: Member.omit({ mail: true }) }), retired: ['Joined.mail'] };
+  const node = await open('n1', { ...second, release: 2, previous: first, onError });
+  await node.waitForRelease();
+  await expect.poll(() => messages.join(), { timeout: 10_000 }).toContain('the retired values of Joined.mail');
+  expect(await node.read((db) => (db as unknown as Tx)['members']!.get('ada'))).toEqual(ada);
 });
