@@ -1,4 +1,5 @@
 import type { AnyCommand } from '../features/commands/command-types.js';
+import { callWithId } from '../features/commands/own-calls.js';
 import { Rejection } from '../features/commands/rejection.js';
 import type { Call } from '../features/commands/run-once.js';
 import { checkInputSize, MemoirError, strictly, type ByteCodec } from '../core/facade.js';
@@ -60,6 +61,13 @@ export class CommandCoder {
     if (call === undefined) return encodeCommand({ name, version, at, input: inputs.encode(input) });
     const bytes = call.refusal === undefined ? inputs.encodeOutput(input, version) : new Uint8Array();
     return encodeCommand({ name, version, at, input: bytes, call: this.#calls.encode(call) });
+  }
+
+  /** Encodes a command like a server's call, so that its outcome is stored for retries. @throws `OptionInvalid` */
+  encodeWithId(name: string, input: unknown, at: number, id: unknown): Uint8Array {
+    const command = decodeCommand(this.encode(name, input, at))!;
+    const call = callWithId(name, this.#parts.commands.get(name)!, input, id);
+    return encodeCommand({ ...command, call: this.#calls.encode(call) });
   }
 
   /** The command in the data of an entry, or a message that says why this machine does not have it. */

@@ -62,7 +62,7 @@ export interface EncodeOptions {
    * Makes the command run once, however often it is proposed. For 24 hours, a further entry with this id gets the first
    * outcome, or `Conflict` if it has another command or input. Needs `sessionTables()`. Default: none.
    */
-  readonly id?: string;
+  readonly id?: string | undefined;
 }
 
 /** Options of `Fsm.waitFor` and `Fsm.waitForTimer`. */

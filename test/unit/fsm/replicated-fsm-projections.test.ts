@@ -44,7 +44,9 @@ describe('a projection that was removed from the code', () => {
     );
     // With `recomputed`, a snapshot also says at which offset a projection was built.
     const options = { projections, projectionPast: 'recorded' } as const;
-    const [restored, replayed] = [machine(options), filled(options)];
+    const [restored, replayed] = [machine({ ...options, drop: ['doubled'] }), filled(options)];
+    const refused = machine(options).restore(await bytesOf(filled({ projections: [doubled()] })));
+    await expect(refused).rejects.toMatchObject({ code: 'SchemaIncompatible', table: 'doubled' });
     await restored.restore(await bytesOf(filled({ projections: [doubled()] })));
     expect(restored.stateHash()).toBe(replayed.stateHash());
     expect(await bytesOf(restored)).toEqual(await bytesOf(replayed));
@@ -53,7 +55,7 @@ describe('a projection that was removed from the code', () => {
 
   it('is rebuilt by old code that restores a snapshot of the new code', async () => {
     const old = filled({ projections: [doubled()] });
-    const current = machine();
+    const current = machine({ drop: ['doubled'] });
     await current.restore(await bytesOf(old));
     const downgraded = machine({ projections: [doubled()] });
     await downgraded.restore(await bytesOf(current));

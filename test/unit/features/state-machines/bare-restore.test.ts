@@ -97,8 +97,8 @@ describe.each([{ mode: 'development' }, { mode: 'production', codec: avro, idWin
       fsm.store.changes().subscribe({ error: (error: unknown) => errors.push(error) });
       await loaded(backup, fsm);
       for (const index of [1, 2]) put(fsm, index, `new${index}`);
-      fsm.store.changes({ from: next }).subscribe({ error: (error: unknown) => errors.push(error) });
-      expect(errors).toEqual([withCode('LineageChanged'), withCode('LineageChanged')]);
+      expect(() => fsm.store.changes({ from: next })).toThrow(withCode('LineageChanged'));
+      expect(errors).toEqual([withCode('LineageChanged')]);
     });
 
     it('has snapshots that a program with any of its lineages restores', async () => {

@@ -262,12 +262,12 @@ function machineWith(answer: (input: { ids: string[] }) => unknown, options: obj
 }
 
 describe('a state machine', () => {
-  it('halts at an impure command without applying it, but not in production', () => {
+  it('halts at an impure command without applying it, also in production', () => {
     const { fsm, apply } = machineWith(() => Math.random());
     expect(() => apply(1)).toThrow(impureError('put, entry 1, used Math.random'));
     expect([fsm.appliedIndex, fsm.store.head]).toEqual([0, 0]);
     expect(() => apply(2)).toThrow(impureError('entry 1'));
-    expect(machineWith(() => Math.random(), { mode: 'production' }).apply(1).status).toBe('accepted');
+    expect(() => machineWith(() => Math.random(), { mode: 'production' }).apply(1)).toThrow(impureError('entry 1'));
   });
 
   it('repeats every nth command, and halts if the results differ', () => {
