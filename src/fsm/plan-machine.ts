@@ -78,7 +78,6 @@ export function planMachine(options: MachineOptions, hosting: Hosting | undefine
     unrecordedRules: isActive ? undefined : unrecorded,
     skipBackfill,
     rebuild: isActive ? rebuild : undefined,
-    watchesPurity: true,
     attach: (given) => void (attached = given),
   };
   const storeOptions = {
@@ -99,12 +98,11 @@ export function planMachine(options: MachineOptions, hosting: Hosting | undefine
     const setTime = (at: number): void => void (now = at);
     const writeSets = hosting && new WriteSets(store, setTime);
     const own = commands as Readonly<Record<string, AnyCommand>>;
-    const all = { ...own, ...setupCommands(setup), ...(hosting && nodeCommands(setup)) };
     const applier = new EntryApplier({
       store,
       guard,
       setup,
-      commands: new Map(Object.entries(all)),
+      commands: withBuiltInCommands(own, setup, hosting),
       codec: options.codec ?? json,
       recorder:
         isActive && record !== undefined && record !== false ? new EntryRecorder(own, record, setup.hosted) : undefined,
@@ -121,6 +119,10 @@ export function planMachine(options: MachineOptions, hosting: Hosting | undefine
     return new ReplicatedFsm({ store, applier, guard, setup, writeSets, commandNames: Object.keys(commands) });
   };
   return { storeOptions, complete };
+}
+
+function withBuiltInCommands(own: Readonly<Record<string, AnyCommand>>, setup: MachineSetup, hosting?: Hosting) {
+  return new Map(Object.entries({ ...own, ...setupCommands(setup), ...(hosting && nodeCommands(setup)) }));
 }
 
 function nodeCommands(setup: MachineSetup) {
@@ -144,6 +146,7 @@ function hostingSettings(
     node: hosting && { propose: async (entry) => hosting.propose(OUTBOX, entry), wait: hosting.wait },
     bare: hosting === undefined ? { lineage: options.lineage } : undefined,
     isHosted: hosting !== undefined,
+    watchesPurity: true,
     release: isActive ? options[RELEASE] : undefined,
   };
 }

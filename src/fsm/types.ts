@@ -182,7 +182,7 @@ export interface Fsm<S extends Tables, C extends Commands<S, E>, E extends Event
    * that the snapshot lacks, or has in another version, are built from its rows. No entry can be applied meanwhile.
    *
    * If `createFsm` got a `lineage`, the snapshot must have it, or descend from it, as after `restoreBackup`. A table
-   * with rows must be defined, or listed in `drop`. Fields that the machine does not define are dropped, with a warning.
+   * with rows must be defined, or listed in `drop`. Fields that the machine lacks are dropped, with a warning.
    * Before the switch of `SetupOptions.upgrade`, any lineage is accepted, and tables are dropped like fields.
    * @throws (rejects) `Damaged`; `FormatUnknown`, also if the snapshot is not one of a state machine;
    *   `LineageChanged`; `SchemaIncompatible`; `ProjectionStale` if such a projection is built from the log instead of

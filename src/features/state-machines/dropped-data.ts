@@ -19,7 +19,7 @@ export interface DroppedPart {
 
 /** @throws `SchemaIncompatible` if a snapshot has rows in a table that the machine neither defines nor drops */
 export function* refuseLostRows(settings: EncodingParts['settings'], file: SnapshotFile): Generator<undefined> {
-  const drop = settings.drop === 'all' ? [] : (settings.drop ?? []);
+  const drop = settings.drop === 'all' ? [] : settings.drop;
   const mapping = SchemaMapping.of(file.schema, currentSchema({ ...settings, drop }));
   const isUnknown = (name: string): boolean => !mapping.tableOf(name) && !mapping.isDropped('tables', name);
   const unknown = new Set(file.schema.tables.map(({ name }) => name).filter(isUnknown));
@@ -32,8 +32,9 @@ export function* refuseLostRows(settings: EncodingParts['settings'], file: Snaps
   });
   if (lost.length === 0) return;
   const message =
-    `the snapshot has rows in ${lost.join(', ')}, which this state machine does not define. Deploy the code that ` +
-    `does, or for a rename, give the former name in \`aliases\`. To delete them, pass ${optionText('drop', drop, lost)}`;
+    `the snapshot has rows in ${lost.join(', ')}, which this state machine does not define. Deploy code that ` +
+    'defines them, or for a rename, give the former name in `aliases`. ' +
+    `To delete the rows, pass ${optionText('drop', drop, lost)}`;
   throw new MemoirError('SchemaIncompatible', message, { reason: 'NameUnaccounted', table: lost[0]! });
 }
 

@@ -23,7 +23,7 @@ export interface MachineSettings {
   readonly unrecordedRules?: UnrecordedRules | undefined;
   /** The lineage in the page tokens of transactions, if that of the log is different on each node. */
   readonly lineage: string | undefined;
-  /** Set for a machine of `createFsm`, which checks the snapshots that it restores. `lineage` is the program's option. */
+  /** Set for a machine of `createFsm`, which checks what it restores. `lineage` is the program's option. */
   readonly bare?: { readonly lineage: string | undefined } | undefined;
   /** True if a node runs the machine. A node may keep the history from before a rebuild of a projection. */
   readonly isHosted?: boolean;

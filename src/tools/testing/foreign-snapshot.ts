@@ -11,7 +11,7 @@ const TABLE = 'tableOfAnotherProgram';
 export async function foreignSnapshot({ lineage, hasRow }: { lineage: string; hasRow: boolean }): Promise<Uint8Array> {
   const tables = { [TABLE]: table(t.strict({ id: t.number }), { primaryKey: 'id' }) };
   const handler = (tx: Transaction<Tables>): void => void (hasRow && tx[TABLE]!.put({ id: 1 }));
-  using machine = buildFsm({ tables, lineage, commands: { fill: { codec: t.null, handler, options: {} } } } as never);
+  using machine = buildFsm({ tables, lineage, commands: { fill: { codec: t.null, handler, options: {} } } });
   machine.apply({ index: 1, term: 1, data: machine.encode('fill', null) });
   return await bytesOf(machine);
 }

@@ -105,7 +105,7 @@ describe('a machine without a release', () => {
 
   /** A machine that calls `impure` in one place, and a command that gets there. */
   function impureIn(place: Place, impure: () => unknown, options: object = {}, hosting?: object) {
-    const at = (here: Place): true => (void (here === place && impure()), true);
+    const at = (here: Place): boolean => (void (here === place && impure()), true);
     const Note = t.strict({ id: t.string });
     const Checked = t.strict({ id: t.refinement(t.string, () => at('codec')) });
     const add = command(
@@ -119,7 +119,7 @@ describe('a machine without a release', () => {
         }
         tx.notes.put(note);
       },
-      { version: 2, upcasts: { 1: { codec: Note, to: (note: { id: string }) => at('upcast') && note } } },
+      { version: 2, upcasts: { 1: { codec: Note, to: (note: { id: string }) => (at('upcast'), note) } } },
     );
     const copies = projection({
       name: 'copies',

@@ -279,11 +279,11 @@ describe('the contract fails if', () => {
   });
 
   it('invalid bytes make it throw unexpected errors', async () => {
-    const markedFormat = 4;
+    const markedFormats = [4, 5];
     const strict = () =>
       withMethods(create(), (inner) => ({
         apply: (entry) => {
-          if (entry.data[0] !== markedFormat) throw new SyntaxError('unknown format');
+          if (!markedFormats.includes(entry.data[0]!)) throw new SyntaxError('unknown format');
           return inner.apply(entry);
         },
       }));
