@@ -61,7 +61,7 @@ export interface MachinePlan {
 /** @throws `DefinitionInvalid` */
 export function planMachine(options: MachineOptions, hosting: Hosting | undefined): MachinePlan {
   checkOptions(options, hosting !== undefined);
-  const { commands, effects, skipBackfill, rebuild, record, onInvalid, contiguous, previous, ...rest } = options;
+  const { commands, effects, skipBackfill, rebuild: _, record, onInvalid, contiguous, previous, ...rest } = options;
   const isActive = hosting?.isActive === true;
   const development = options.mode !== 'production';
   const unrecorded = { ...checkPreviousOptions(previous), development };
@@ -77,7 +77,6 @@ export function planMachine(options: MachineOptions, hosting: Hosting | undefine
     isStrict,
     unrecordedRules: isActive ? undefined : unrecorded,
     skipBackfill,
-    rebuild: isActive ? rebuild : undefined,
     attach: (given) => void (attached = given),
   };
   const storeOptions = {
@@ -146,6 +145,7 @@ function hostingSettings(
     node: hosting && { propose: async (entry) => hosting.propose(OUTBOX, entry), wait: hosting.wait },
     bare: hosting === undefined ? { lineage: options.lineage } : undefined,
     isHosted: hosting !== undefined,
+    rebuild: isActive ? options.rebuild : undefined,
     watchesPurity: true,
     release: isActive ? options[RELEASE] : undefined,
   };
