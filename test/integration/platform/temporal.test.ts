@@ -10,7 +10,7 @@ const FLAGS = 'Temporal' in globalThis ? [] : ['--harmony-temporal'];
 const node = async (...args: string[]) => (await promisify(execFile)(process.execPath, [...FLAGS, ...args])).stdout;
 const hasTemporal = (await node('--print', 'typeof Temporal')).trim() === 'object';
 
-async function run(mode: string): Promise<{ outcomes: unknown[]; warnings: string[] }> {
+async function run(mode: string): Promise<{ outcomes: unknown[]; bare: string; warnings: string[] }> {
   return JSON.parse(await node(await buildProgram('test/support/processes/temporal-program.ts'), mode)) as never;
 }
 
@@ -26,6 +26,10 @@ describe.runIf(hasTemporal)('Temporal.Now', () => {
         'ImpureFunction: the migration step of rows to version 2',
       ],
     );
+  });
+
+  it.each(['development', 'production'])('halts a bare machine in %s mode', async (mode) => {
+    expect((await run(mode)).bare).toBe('ImpureFold');
   });
 
   it('gets no warning in production', async () => {

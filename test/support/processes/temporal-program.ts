@@ -2,7 +2,7 @@
 import { z } from 'zod';
 
 import { commandOn } from '../../../src/entries/commands.js';
-import { openNode } from '../../../src/entries/fsm.js';
+import { createFsm, openNode } from '../../../src/entries/fsm.js';
 import { createStore, projection, purely, table, type MemoirError } from '../../../src/entries/index.js';
 import { serve, sessionTables } from '../../../src/entries/server.js';
 import { localCluster } from '../../../src/entries/testing.js';
@@ -65,5 +65,14 @@ async function runAndMigrate(): Promise<unknown[]> {
   return [value, await node.read((db) => db.rows.get('a')?.isMigrated)];
 }
 
+function runOnBareMachine(): string {
+  using fsm = createFsm({ ...shared, tables, commands });
+  try {
+    return fsm.apply({ index: 1, term: 1, data: fsm.encode('put', 'a') }).status;
+  } catch (error) {
+    return (error as MemoirError).code;
+  }
+}
+
 const outcomes = [fold(), await runServed(), ...(await runAndMigrate()), purely('a function', isLate), isLate()];
-console.log(JSON.stringify({ outcomes, warnings: [...new Set(warnings)] }));
+console.log(JSON.stringify({ outcomes, bare: runOnBareMachine(), warnings: [...new Set(warnings)] }));

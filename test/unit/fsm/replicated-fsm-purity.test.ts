@@ -146,14 +146,6 @@ describe('a machine without a release', () => {
     }
   });
 
-  const { Temporal } = globalThis as { Temporal?: { Now: { instant(): unknown } } };
-  it.runIf(Temporal).each(PLACES)('halts in both modes at Temporal.Now in the place: %s', (place) => {
-    for (const mode of ['production', 'development']) {
-      const { fsm, data } = impureIn(place, () => Temporal!.Now.instant(), { mode });
-      expect(errorOf(() => fsm.apply({ index: 1, term: 1, data })).message).toContain('Temporal.Now');
-    }
-  });
-
   it.each(PLACES)(
     'applies such an entry before the switch, and halts after it, also when restored: %s',
     async (place) => {
