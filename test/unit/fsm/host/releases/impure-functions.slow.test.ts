@@ -5,6 +5,7 @@ import { z } from 'zod';
 import { commandOn } from '../../../../../src/entries/commands.js';
 import { createFsm } from '../../../../../src/entries/fsm.js';
 import { event, planRelease, schedule, table, type MemoirError } from '../../../../../src/entries/index.js';
+import { decodeCommand, encodeCommand } from '../../../../../src/fsm/command-encoding.js';
 import { deployingCluster } from '../../../../support/state-machines/deploys.js';
 import { hashesOf, idsOf, Job, testCluster, v1, type TestNode } from '../../../../support/state-machines/nodes.js';
 
@@ -92,11 +93,14 @@ it.each<[string, string, object]>([
 });
 
 describe('a state machine', () => {
+  /** Its entries are unmarked, because an impure input codec or fold halts it after the switch of the rules. */
   function machine(options: object) {
     const errors: MemoirError[] = [];
     const fsm = createFsm({ ...v1, ...options, onError: (error) => void errors.push(error as MemoirError) });
-    const apply = (name: string, input: unknown, at = 1) =>
-      fsm.apply({ index: fsm.appliedIndex + 1, term: 1, data: fsm.encode(name as never, input as never, { at }) });
+    const apply = (name: string, input: unknown, at = 1) => {
+      const data = encodeCommand(decodeCommand(fsm.encode(name as never, input as never, { at }))!);
+      return fsm.apply({ index: fsm.appliedIndex + 1, term: 1, data });
+    };
     return { fsm, apply, errors };
   }
 
