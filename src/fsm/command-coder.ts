@@ -1,11 +1,12 @@
-import type { AnyCommand } from '../commands/command-types.js';
-import { Rejection } from '../commands/rejection.js';
-import type { Call } from '../commands/run-once.js';
-import { checkInputSize, MemoirError, type ByteCodec } from '../core/facade.js';
+import type { AnyCommand } from '../features/commands/command-types.js';
+import { callWithId } from '../features/commands/own-calls.js';
+import { Rejection } from '../features/commands/rejection.js';
+import type { Call } from '../features/commands/run-once.js';
+import { checkInputSize, MemoirError, strictly, type ByteCodec } from '../core/facade.js';
 import type { HostedState } from '../store/facade.js';
 import { callCoder } from './call-encoding.js';
 import { decodeCommand, encodeCommand, type EncodedCommand } from './command-encoding.js';
-import { CommandInputCoder } from './command-input.js';
+import { CommandInputCoder } from '../features/commands/command-input.js';
 import { OUTBOX } from './outbox-command.js';
 import { RETRY_TIMER } from './retry-timer-command.js';
 import { SETUP_COMMANDS } from './setup.js';
@@ -16,6 +17,8 @@ export interface CommandCoderParts {
   readonly codec: ByteCodec;
   /** Throws `ImpureFold` when a command reads a clock or anything else that differs between nodes. */
   readonly development: boolean;
+  /** See `MachineSettings`. */
+  readonly isStrict: () => boolean;
   readonly purityWatch: HostedState['purityWatch'];
 }
 
@@ -60,6 +63,13 @@ export class CommandCoder {
     return encodeCommand({ name, version, at, input: bytes, call: this.#calls.encode(call) });
   }
 
+  /** Encodes a command like a server's call, so that its outcome is stored for retries. @throws `OptionInvalid` */
+  encodeWithId(name: string, input: unknown, at: number, id: unknown): Uint8Array {
+    const command = decodeCommand(this.encode(name, input, at))!;
+    const call = callWithId(name, this.#parts.commands.get(name)!, input, id);
+    return encodeCommand({ ...command, call: this.#calls.encode(call) });
+  }
+
   /** The command in the data of an entry, or a message that says why this machine does not have it. */
   find(data: Uint8Array): EncodedCommand | string {
     const encoded = decodeCommand(data);
@@ -78,10 +88,16 @@ export class CommandCoder {
   decode({ name, version, at, input, call }: EncodedCommand, isRejected = false): DecodedCommand {
     const decodedCall = call && this.#calls.decode(call);
     const hasInput = decodedCall?.refusal === undefined && (!isRejected || isBuiltIn(name));
-    const value = hasInput && name !== WRITE_SET ? this.#inputs.get(name)!.decode(version, input) : undefined;
+    const value = hasInput && name !== WRITE_SET ? this.#decodeInput(name, version, input) : undefined;
     const handler = isRejected ? reject : this.#handlerOf(name);
     // No spread: V8 (Node 20) creates a new hidden class whenever a field is added to a copied object.
     return { name, version, at, input, value, decodedCall, handler };
+  }
+
+  #decodeInput(name: string, version: number, input: Uint8Array): unknown {
+    const { decode } = this.#inputs.get(name)!;
+    if (!this.#parts.isStrict()) return decode(version, input);
+    return strictly(`the input schema or an upcast of ${name}`, () => decode(version, input));
   }
 
   /** A handler also runs under `purely`, which leaves `Temporal.Now` to the watch. */

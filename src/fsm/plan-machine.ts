@@ -1,4 +1,4 @@
-import type { AnyCommand } from '../commands/command-types.js';
+import type { AnyCommand } from '../features/commands/command-types.js';
 import {
   checkOptionNames,
   CURRENT_RULES,
@@ -61,27 +61,29 @@ export interface MachinePlan {
 /** @throws `DefinitionInvalid` */
 export function planMachine(options: MachineOptions, hosting: Hosting | undefined): MachinePlan {
   checkOptions(options, hosting !== undefined);
-  const { commands, effects, skipBackfill, rebuild, record, onInvalid, contiguous, previous, ...rest } = options;
+  const { commands, effects, skipBackfill, rebuild: _, record, onInvalid, contiguous, previous, ...rest } = options;
   const isActive = hosting?.isActive === true;
   const development = options.mode !== 'production';
   const unrecorded = { ...checkPreviousOptions(previous), development };
   let now = 0;
   let attached: MachineSetup | undefined;
-  const guard = new CommandGuard();
+  const rules = isActive ? (options[OLD_RULES] ?? CURRENT_RULES) : { ...CURRENT_RULES };
+  const isStrict = (): boolean => !isActive && rules.version >= 1;
+  const guard = new CommandGuard(development, isStrict);
   const machine: MachineSettings = {
     ...hostingSettings(options, hosting),
     halt: guard.halt.bind(guard),
-    rules: isActive ? (options[OLD_RULES] ?? CURRENT_RULES) : { ...CURRENT_RULES },
+    rules,
+    isStrict,
     unrecordedRules: isActive ? undefined : unrecorded,
     skipBackfill,
-    rebuild: isActive ? rebuild : undefined,
-    watchesPurity: true,
     attach: (given) => void (attached = given),
   };
   const storeOptions = {
     idWindow: 1,
     drop: DROP_UNDEFINED,
     ...rest,
+    commands,
     ...(isActive && effects !== undefined && { effects }),
     ...unguardedOnError(options),
     stateHash: options.stateHash ?? true,
@@ -95,12 +97,11 @@ export function planMachine(options: MachineOptions, hosting: Hosting | undefine
     const setTime = (at: number): void => void (now = at);
     const writeSets = hosting && new WriteSets(store, setTime);
     const own = commands as Readonly<Record<string, AnyCommand>>;
-    const all = { ...own, ...setupCommands(setup), ...(hosting && nodeCommands(setup)) };
     const applier = new EntryApplier({
       store,
       guard,
       setup,
-      commands: new Map(Object.entries(all)),
+      commands: withBuiltInCommands(own, setup, hosting),
       codec: options.codec ?? json,
       recorder:
         isActive && record !== undefined && record !== false ? new EntryRecorder(own, record, setup.hosted) : undefined,
@@ -108,6 +109,7 @@ export function planMachine(options: MachineOptions, hosting: Hosting | undefine
       hasSameInputs: isActive,
       contiguous: contiguous ?? false,
       development,
+      isStrict,
       purityWatch: setup.hosted.purityWatch,
       purityCheckEvery: options.checkPurity?.every ?? 0,
       setTime,
@@ -116,6 +118,10 @@ export function planMachine(options: MachineOptions, hosting: Hosting | undefine
     return new ReplicatedFsm({ store, applier, guard, setup, writeSets, commandNames: Object.keys(commands) });
   };
   return { storeOptions, complete };
+}
+
+function withBuiltInCommands(own: Readonly<Record<string, AnyCommand>>, setup: MachineSetup, hosting?: Hosting) {
+  return new Map(Object.entries({ ...own, ...setupCommands(setup), ...(hosting && nodeCommands(setup)) }));
 }
 
 function nodeCommands(setup: MachineSetup) {
@@ -137,13 +143,15 @@ function hostingSettings(
     // Use a fixed lineage in page tokens until a release is active, since each node has its own random one.
     lineage: options.lineage === undefined && !isActive ? 'commands' : undefined,
     node: hosting && { propose: async (entry) => hosting.propose(OUTBOX, entry), wait: hosting.wait },
-    warnsOfDrops: hosting === undefined && options.drop === undefined,
+    bare: hosting === undefined ? { lineage: options.lineage } : undefined,
     isHosted: hosting !== undefined,
+    rebuild: isActive ? options.rebuild : undefined,
+    watchesPurity: true,
     release: isActive ? options[RELEASE] : undefined,
   };
 }
 
-const OWN_OPTIONS = ['commands', 'previous', 'onInvalid', 'contiguous'];
+const OWN_OPTIONS = ['previous', 'onInvalid', 'contiguous'];
 
 /** The options of a store that a state machine lacks, and what to do instead. */
 const REFUSED: Readonly<Record<string, string>> = {
