@@ -3,9 +3,11 @@ import type { Feed } from '../log/memory/feed.js';
 import { validSince } from '../log/system-catalog/projection-dependencies.js';
 import { isCurrentIn, projectionsIn, projectionStatus } from '../log/system-catalog/projection-versions.js';
 import type { Sequences } from '../log/system-catalog/sequences.js';
+import type { MemoirError } from '../platform/errors.js';
 import type { TransactionHooks } from '../txn/transaction-hooks.js';
 import type { OpenTransaction } from '../txn/transaction.js';
 import type { ProjectionPast } from './past/projection-past.js';
+import { refusalOf } from './past/refusals.js';
 import { rebuiltBy, withReaders } from './building/projection-versions.js';
 import type { ProjectionDefinition } from './definition/projection.js';
 import type { Projector } from './projector.js';
@@ -28,6 +30,8 @@ export interface ProjectionGuardParts {
 export class ProjectionGuard {
   readonly #parts: ProjectionGuardParts;
   #isActive = false;
+  /** The last error that a transaction has got for a stale table. */
+  #refusal: MemoirError | undefined;
   readonly #unknown = new Set<string>();
   /**
    * The projections whose rows changed when a release with different dependencies rebuilt them. Until that happens,
@@ -95,11 +99,27 @@ export class ProjectionGuard {
     return change !== undefined && (change.forbidsUse || this.#diverged.has(name));
   }
 
+  /** Runs the handler of a command. @throws the error of a stale table, even if the handler has caught it */
+  withoutStaleReads<A>(handler: () => A): A {
+    const before = this.#refusal;
+    try {
+      const result = handler();
+      // The caller refuses a promise, and must get it to handle its rejection.
+      if (this.#refusal === before || result instanceof Promise) return result;
+    } catch (error) {
+      if (this.#refusal === before) throw error;
+    }
+    throw this.#refusal!;
+  }
+
   #checkRead(tx: OpenTransaction, table: string): void {
     const { projectionPast } = this.#parts;
     if (!projectionPast.stale.hasOpenRange) return;
     const owner = this.#staleIn(tx, this.#rebuiltIn(tx)).find(({ tables }) => tables.has(table));
-    if (owner !== undefined) projectionPast.stale.check(table, tx.offset - 1);
+    const refusal = owner && refusalOf((name, at) => projectionPast.stale.check(name, at), table, tx.offset - 1);
+    if (refusal === undefined) return;
+    this.#refusal = refusal;
+    throw refusal;
   }
 
   /**

@@ -3,10 +3,12 @@ import type { AnyBatch } from '../log/batch.js';
 import type { HistoryStamp } from '../log/history/history-stamp.js';
 import type { Listener } from '../log/memory/feed.js';
 import { onAbort, type Abort } from '../platform/async/abort.js';
+import { detached } from '../platform/async/async-context.js';
 import { deferred } from '../platform/async/promises.js';
 import { messageOf } from '../platform/error-message.js';
 import { MemoirError } from '../platform/errors.js';
 import { errorWithHint } from '../platform/hints.js';
+import { withReaders } from './building/projection-versions.js';
 import type { ProjectionDefinition } from './definition/projection.js';
 import { HeldCalls } from './held-calls.js';
 import type { ProjectionPast } from './past/projection-past.js';
@@ -25,7 +27,7 @@ export interface RebuildStats {
   readonly lastError?: { readonly at: number; readonly message: string };
 }
 
-type RebuildStatusParts = Pick<StoreParts, 'log' | 'settings' | 'streams'> & {
+type RebuildStatusParts = Pick<StoreParts, 'log' | 'settings' | 'streams' | 'feed' | 'liveQueries'> & {
   readonly projectionPast: ProjectionPast;
   readonly projector: Projector | undefined;
 };
@@ -37,7 +39,7 @@ interface Failure {
   readonly history: HistoryStamp;
 }
 
-/** Tracks the projections that an open store has yet to rebuild, for statistics and `waitForRebuilds`. */
+/** Tracks the projections that an open store has yet to rebuild, for statistics and for those who wait. */
 export class RebuildStatus implements Listener {
   /** The attempt that is under way in the background. */
   running: { readonly projection: string; build?: { readonly progress: number } } | undefined;
@@ -47,6 +49,8 @@ export class RebuildStatus implements Listener {
   readonly #deferred = new Set<string>();
   readonly #failures = new Map<string, Failure>();
   readonly #waiters = new Set<() => void>();
+  /** On a node: by projection, why the leader cannot build it. */
+  #leaderFailures: ReadonlyMap<string, string> = new Map();
   #needsSnapshot = false;
 
   constructor(parts: RebuildStatusParts) {
@@ -96,8 +100,55 @@ export class RebuildStatus implements Listener {
     const { settings, log } = this.#parts;
     const count = (this.#failures.get(projection)?.count ?? 0) + 1;
     this.#failures.set(projection, { cause, at: settings.clock(), count, history: log.stamp() });
-    this.#update();
+    if (count === 1) this.#onFailure();
     return this.#errorOf(projection, cause);
+  }
+
+  /** Call on a node whenever the leader has reported its builds. @param problems by projection */
+  setLeaderFailures(problems: ReadonlyMap<string, string>): void {
+    const isNew = [...problems.keys()].some((name) => !this.#leaderFailures.has(name));
+    this.#leaderFailures = problems;
+    if (isNew) this.#onFailure();
+  }
+
+  /** Ends the waits for a failed build. Live queries notice the failure when they run again. */
+  #onFailure(): void {
+    const { feed, liveQueries } = this.#parts;
+    this.#update();
+    if (!feed.closed) feed.after(() => detached(() => liveQueries.reset()));
+  }
+
+  /** The projections whose tables throw `ProjectionStale` until a rebuild, in reads or in transactions. */
+  get stale(): readonly string[] {
+    const { projectionPast, log } = this.#parts;
+    // A transaction sees the pending batches, which can open a range after the head.
+    return [...projectionPast.stale.at(log.head), ...projectionPast.stale.at(Infinity)];
+  }
+
+  get hasStale(): boolean {
+    return this.#parts.projectionPast.stale.hasOpenRange;
+  }
+
+  /** True until a projection is rebuilt. @throws `ProjectionStale` if its build has failed, or that of a source */
+  isAwaited(projection: string): boolean {
+    const { stale } = this;
+    if (!stale.includes(projection)) return false;
+    const own = [...this.#failures].map(([name, failure]) => [name, causeOf(failure)] as const);
+    for (const [failed, cause] of [...own, ...this.#leaderFailures]) {
+      const affected = withReaders(this.#parts.projector!.definitions, ({ name }) => name === failed);
+      if (stale.includes(failed) && affected.some(({ name }) => name === projection))
+        throw this.#errorOf(failed, cause);
+    }
+    return true;
+  }
+
+  /** Resolves when `isAwaited` ends, or the signal aborts. @throws (rejects) as `isAwaited`; `StoreClosed` */
+  async waitFor(projection: string, signal: Abort): Promise<void> {
+    for (;;) {
+      this.#parts.streams.checkOpen();
+      if (!this.isAwaited(projection) || signal.aborted) return;
+      await this.#nextUpdate(signal);
+    }
   }
 
   /** Records the failure of a blocking rebuild. Builds run in order, so it belongs to the first unbuilt projection. */
@@ -132,13 +183,17 @@ export class RebuildStatus implements Listener {
       const [failed] = this.#failures;
       if (failed !== undefined) throw this.#errorOf(failed[0], causeOf(failed[1]));
       if (signal?.aborted === true) throw new MemoirError('WaitAborted', 'waitForRebuilds was aborted by its signal');
-      const { promise, resolve } = deferred();
-      const stopListening = onAbort(signal, resolve);
-      this.#waiters.add(resolve);
-      await promise;
-      this.#waiters.delete(resolve);
-      stopListening();
+      await this.#nextUpdate(signal);
     }
+  }
+
+  async #nextUpdate(signal: Abort | undefined): Promise<void> {
+    const { promise, resolve } = deferred();
+    const stopListening = onAbort(signal, resolve);
+    this.#waiters.add(resolve);
+    await promise;
+    this.#waiters.delete(resolve);
+    stopListening();
   }
 
   /** Only a batch that records a version can end a rebuild. */

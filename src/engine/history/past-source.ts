@@ -27,6 +27,10 @@ export interface PastSource extends StreamPast {
   needsReplay?(offset: number): boolean;
   /** Creates a new view's `checkTable`, which throws if a table is not up to date at an offset. */
   tableCheck?(): (table: string, offset: number) => void;
+  /** False if `tableCheck` refuses the current state of a table. */
+  canRead?(table: string): boolean;
+  /** True if the error of a live query ends with a rebuild that is pending. @throws if that rebuild has failed */
+  awaitsRebuild?(error: unknown): boolean;
   history(row: RowRef, query: HistoryQuery, pacer: Pacer): Steps<readonly AnyRowChange[]>;
   diff(query: DiffQuery, pacer: Pacer): Steps<readonly AnyChange[]>;
   resultLimit?(kind: 'history' | 'diff'): ResultLimit;

@@ -5,7 +5,7 @@ import type { AnyBatch } from '../../log/batch.js';
 import { ResultLimit } from '../../log/history/result-limit.js';
 import type { Steps } from '../../platform/async/steps.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
-import type { CheckTable } from '../../projections/past/refusals.js';
+import { refusalOf, staleProjectionOf, type CheckTable } from '../../projections/past/refusals.js';
 import { certainDiff, certainHistory } from '../../projections/past/earlier-reads.js';
 import { refuseStaleDiff, refuseStaleHistory } from '../../projections/stale-history.js';
 import { checkSingleRow, migratedDiff } from './migrated-changes.js';
@@ -45,6 +45,16 @@ export class FullPast implements PastSource {
       check(table, offset);
       warn(table, offset);
     };
+  }
+
+  canRead(table: string): boolean {
+    const { projectionPast, log } = this.#parts();
+    return refusalOf(projectionPast.tableCheck(), table, log.head) === undefined;
+  }
+
+  awaitsRebuild(error: unknown): boolean {
+    const projection = staleProjectionOf(error);
+    return projection !== undefined && this.#parts().rebuilds.isAwaited(projection);
   }
 
   *history(row: RowRef, query: HistoryQuery, pacer: Pacer) {

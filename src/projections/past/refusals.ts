@@ -38,6 +38,11 @@ export function refusalOf(check: CheckTable, table: string, offset: number): Mem
   }
 }
 
+/** The projection that a `ProjectionStale` names; undefined for any other error. */
+export function staleProjectionOf(error: unknown): string | undefined {
+  return error instanceof MemoirError && error.code === 'ProjectionStale' ? error.projection : undefined;
+}
+
 /** @param cause ends with what the reader can do */
 export function outdatedError(table: string, projection: string, offset: number, cause: string): MemoirError {
   const message = `table ${table} is not up to date at offset ${offset}, because ${cause}`;

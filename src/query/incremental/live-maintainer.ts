@@ -12,7 +12,8 @@
 // deliver a batch during `subscribe` or another delivery. The head of the log may be ahead of the delivered batch.
 //
 // Subscribers can rely on this:
-// - `subscribe` emits the result at the head before it returns.
+// - `subscribe` emits the result at the head before it returns, unless it needs a projection that is being rebuilt.
+//   Such a result emits nothing until the swap, and is then read again.
 // - A result applies a batch at most once. One that was read at the head skips the batches that it already includes.
 // - A result that cannot apply a batch, because the state before it is not readable, is read again at the head.
 // - Any other error in a result ends it for all its subscribers. An error in a subscriber's `equal` ends only that
@@ -53,6 +54,8 @@ class LiveMaintainer implements Maintainer {
   readonly #results = new Set<LiveResult>();
   /** The result that a new subscriber can share, by key. */
   readonly #shared = new Map<unknown, LiveResult>();
+  /** The results that wait for the rebuild of a projection, with the error of their last read. */
+  readonly #waiting = new Map<LiveResult, unknown>();
   #resultsCreated = 0;
   /** The offset of the batch that was delivered last. */
   #offset = 0;
@@ -72,16 +75,22 @@ class LiveMaintainer implements Maintainer {
     const key = sharingKeyOf(selection);
     const result = this.#sharedAt(key, head) ?? this.#create(key, selection);
     result.observers.add(observer);
-    notify(observer, result, head);
+    if (!this.#waiting.has(result)) notify(observer, result, head);
     return () => {
       result.observers.delete(observer);
       if (result.observers.size === 0) this.#remove(result);
     };
   }
 
-  deliver({ offset, changes }: AnyBatch): void {
-    this.#offset = offset;
-    if (this.#results.size === 0) return;
+  deliver(batch: AnyBatch): void {
+    this.#offset = batch.offset;
+    if (this.#results.size > 0) this.#apply(batch);
+    if (this.#waiting.size === 0) return;
+    const rebuilt = [...this.#waiting].filter(([, error]) => !this.#host.awaitsRebuild(error));
+    this.#restart(rebuilt.map(([result]) => result));
+  }
+
+  #apply({ offset, changes }: AnyBatch): void {
     const before = this.#host.viewAt(offset - 1);
     // An erasure ran before this delivery and may have rewritten the batch, so recompute the results.
     if (before === undefined) return this.#restart([...this.#results].filter((result) => result.offset < offset));
@@ -91,7 +100,7 @@ class LiveMaintainer implements Maintainer {
     const results = [...this.#scheduled].sort((a, b) => a.order - b.order);
     this.#scheduled = new Set();
     for (const result of results) this.#update(result, step);
-    for (const result of results) notifyAll(result);
+    for (const result of results) this.#notifyAll(result);
   }
 
   reset(): void {
@@ -125,16 +134,27 @@ class LiveMaintainer implements Maintainer {
 
   #restart(results: readonly LiveResult[]): void {
     for (const result of results) this.#start(result);
-    for (const result of results) notifyAll(result);
+    for (const result of results) this.#notifyAll(result);
   }
 
   #start(result: LiveResult): void {
     const { head } = this.#host.log;
     this.#host.countRun();
+    this.#waiting.delete(result);
     try {
       runStepsNow(result.start(this.#context, new Run(this.#host.viewAt(head)!), head));
     } catch (error) {
-      this.#fail(result, error);
+      this.#waitOrFail(result, error);
+    }
+  }
+
+  #waitOrFail(result: LiveResult, error: unknown): void {
+    try {
+      if (!this.#host.awaitsRebuild(error)) throw error;
+      result.stop();
+      this.#waiting.set(result, error);
+    } catch (failure) {
+      this.#fail(result, failure);
     }
   }
 
@@ -157,7 +177,15 @@ class LiveMaintainer implements Maintainer {
   #remove(result: LiveResult): void {
     result.stop();
     this.#results.delete(result);
+    this.#waiting.delete(result);
     if (this.#shared.get(result.key) === result) this.#shared.delete(result.key);
+  }
+
+  #notifyAll(result: LiveResult): void {
+    if (this.#waiting.has(result)) return;
+    // Iterate over a copy, as a subscriber may add or remove others. `subscribe` has already notified new ones.
+    for (const observer of Array.from(result.observers))
+      if (result.observers.has(observer)) notify(observer, result, result.offset);
   }
 }
 
@@ -165,12 +193,6 @@ class LiveMaintainer implements Maintainer {
 function sharingKeyOf(selection: Selection): unknown {
   const text = plainToJson(selection);
   return text.includes('"kind":"custom"') ? selection : text;
-}
-
-function notifyAll(result: LiveResult): void {
-  // Iterate over a copy, as a subscriber may add or remove others. `subscribe` has already notified new ones.
-  for (const observer of Array.from(result.observers))
-    if (result.observers.has(observer)) notify(observer, result, result.offset);
 }
 
 function notify(observer: Observer, result: LiveResult, offset: number): void {

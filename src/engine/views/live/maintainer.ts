@@ -43,6 +43,8 @@ export interface MaintainerHost {
   viewAt(offset: number): ViewFacade | undefined;
   /** True if `viewAt` shows other rows than `asOf`. */
   isWrongInMemory(offset: number): boolean;
+  /** True if the error of a read ends with a pending rebuild. @throws if that has failed, which also causes a reset */
+  awaitsRebuild(error: unknown): boolean;
   /** Keeps the state at an offset, and later ones, in memory. It does not count towards `pinnedBytesMax`. */
   pin(offset: number, label: string): TransactionPin;
   /** Counts a run or an update of a query, for `stats`. */

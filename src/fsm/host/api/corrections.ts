@@ -1,7 +1,7 @@
 // Implements `node.undo`, `node.merge`, `node.waitForRelease` and `node.waitForRebuilds`. See ADR 099.
 
 import { isPlainObject, MemoirError, show, type Abort } from '../../../core/facade.js';
-import type { RunExclusive } from '../../../store/facade.js';
+import { RebuildQueues, type RunExclusive } from '../../../store/facade.js';
 import type { Host } from '../host.js';
 import type { RequestOptions } from '../node-types.js';
 import { Deadline, LONG_TIMEOUT_MS } from '../runtime.js';
@@ -53,6 +53,20 @@ export async function waitForRelease(host: Host, signal: Abort = host.state.clos
     if (!signal.aborted) throw error;
   }
   throw new MemoirError('WaitAborted', `the wait for release ${number} was aborted`);
+}
+
+/** Holds the calls of `node.run` during a rebuild. A wait continues if another machine replaces the current one. */
+export function rebuildQueuesOf({ machines, state }: Host): RebuildQueues {
+  const status = () => machines.current.fsm.writeSets!.rebuilds.status;
+  return new RebuildQueues({
+    get hasStale() {
+      return status().hasStale;
+    },
+    get stale() {
+      return status().stale;
+    },
+    waitFor: (projection, signal) => state.until(() => !status().isAwaited(projection), signal),
+  });
 }
 
 export async function waitForRebuilds(host: Host, signal: Abort | undefined): Promise<void> {

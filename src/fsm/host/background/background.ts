@@ -1,6 +1,6 @@
 import { SerialQueue } from '../../../core/facade.js';
 import { REPORT_MS, type Acknowledgement, type Report } from '../leader/members.js';
-import type { NodeStatus } from '../status-types.js';
+import type { NodeRebuild, NodeStatus } from '../status-types.js';
 import type { Releases } from '../releases/releases.js';
 import { isRefusal } from '../requests/proposals.js';
 import { sleep } from '../runtime.js';
@@ -84,6 +84,7 @@ export class Background {
     const { members, lineage, index, notReady, activation, rebuilds } = answer;
     if (state.leader === leader) {
       state.leaderRebuilds = rebuilds;
+      if (!state.isReplacing) machines.current.fsm.writeSets!.rebuilds.status.setLeaderFailures(problemsOf(rebuilds));
       state.activation.onLeaderStatus(activation, machines.current.fsm.setup.hosted.release.number);
     }
     if (members.length === 0) return;
@@ -148,4 +149,9 @@ export class Background {
     state.deletedBefore = deletedBefore;
     state.askAgain.notify();
   }
+}
+
+/** By projection: why the leader cannot build it. */
+function problemsOf(rebuilds: readonly NodeRebuild[] = []): ReadonlyMap<string, string> {
+  return new Map(rebuilds.flatMap(({ projection, problem }) => (problem === undefined ? [] : [[projection, problem]])));
 }

@@ -5,7 +5,7 @@ import { projectionStatus } from '../../../log/system-catalog/projection-version
 import { Cancellation } from '../../../platform/async/abort.js';
 import type { ProjectionDefinition } from '../../../projections/definition/projection.js';
 import { endRebuild, ProjectionRebuilder, type RebuildWriter } from '../../../projections/projection-rebuilder.js';
-import type { RebuildStats } from '../../../projections/rebuild-status.js';
+import type { RebuildStats, RebuildStatus } from '../../../projections/rebuild-status.js';
 import type { OpenTransaction } from '../../../txn/transaction.js';
 import { changeOf } from '../../../txn/writes/row-change.js';
 import type { LogArchive } from '../../archive/log-archive.js';
@@ -74,6 +74,17 @@ export class ClusterRebuilds {
     const old = previous === undefined ? [] : previous.#parts.settings.projections;
     // The scrub reports a failed repair, and the cluster goes on with its rows.
     await this.#parts.scrub.waitIfNeeded((one) => hasOtherCode(one, old)).catch(() => undefined);
+  }
+
+  get status(): RebuildStatus {
+    return this.#parts.rebuilds;
+  }
+
+  /** Makes the handler of an entry fail if it reads a stale table. In entries of 0.12, it can catch that error. */
+  guarded<P extends readonly unknown[], A>(handler: (...args: P) => A): (...args: P) => A {
+    const { settings, projectionGuard, rebuilds } = this.#parts;
+    if (!rebuilds.hasStale || settings.rules.version < 1) return handler;
+    return (...args) => projectionGuard.withoutStaleReads(() => handler(...args));
   }
 
   stats(): readonly RebuildStats[] {

@@ -2,6 +2,7 @@ import { cpSync } from 'node:fs';
 import { basename } from 'node:path';
 
 import * as t from 'io-ts';
+import { map } from 'rxjs';
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 
 import { commandOn } from '../../../../src/entries/commands.js';
@@ -11,8 +12,10 @@ import { createStore, openStore, planRelease, readAt, type Projection } from '..
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
 import { metrics } from '../../../../src/entries/metrics.js';
+import { changesOf, queryOn } from '../../../../src/entries/query.js';
 import { fileLogs, openStores } from '../../../../src/entries/stores.js';
 import { localCluster } from '../../../../src/entries/testing.js';
+import type { MemoirError } from '../../../../src/platform/errors.js';
 import type { LogPlan } from '../../../../src/log/byte-log.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { fastDisk } from '../../../support/logs/fast-disk.js';
@@ -77,6 +80,22 @@ async function built(store: Store, name?: string) {
   await store.waitForRebuilds();
   store.check({ report: true });
   return store.read((db) => centsIn(db, name));
+}
+
+/** Subscribes to each kind of live query of the projection, and collects what they emit. */
+function followSpent(store: Store) {
+  const rows = queryOn(spent(2).tables)('spent');
+  const count = (list: readonly unknown[]) => list.length;
+  const seen: unknown[][] = [[], [], [], []];
+  const streams = [
+    store.live((db) => (Reflect.get(db, 'spent') as { size: number }).size),
+    store.live(rows as never).pipe(map((list) => count(list as []))),
+    store.live(rows as never).pipe(map((list) => count(list as []))),
+    store.live(changesOf(rows) as never).pipe(map((changes) => count((changes as { added: [] }).added))),
+  ];
+  for (const [i, stream] of streams.entries())
+    stream.subscribe({ next: (n) => seen[i]!.push(n), error: ({ reason }: MemoirError) => seen[i]!.push(reason) });
+  return seen;
 }
 
 const broken = (isBroken = () => true) =>
@@ -146,6 +165,28 @@ describe.each([
     await built(store);
     await store.transact((tx) => tx.orders.delete(2));
     expect(runs).toEqual([STALE, 200 * cents]);
+  });
+
+  it('holds each kind of live query until the swap', async () => {
+    const { store, release } = await building(await filled(newLog()));
+    const seen = followSpent(store);
+    await order(store);
+    expect(seen).toEqual([[], [], [], []]);
+    release();
+    await built(store);
+    expect(seen).toEqual([[102], [102], [102], [102]]);
+    await order(store);
+    expect(seen.map((counts) => counts.slice(1))).toEqual([[103], [103], [103], [1]]);
+  });
+
+  it('ends the live queries that wait for a build that fails, and no others', async () => {
+    const log = await filled(newLog());
+    const store = await open(log, [broken(), spent(1, { name: 'other' })]);
+    const [early, sizes] = [followSpent(store), [] as number[]];
+    store.live((db) => (Reflect.get(db, 'other') as { size: number }).size).subscribe((size) => sizes.push(size));
+    await expect.poll(() => sizes, { timeout: 20_000 }).toEqual([100]);
+    expect([...early, ...followSpent(store)]).toEqual(Array.from({ length: 8 }, () => ['RebuildFailed']));
+    expect(errors.splice(0)).toHaveLength(1);
   });
 
   it('keeps dependent projections stale until the swap', async () => {
@@ -298,6 +339,16 @@ describe('an online rebuild', () => {
     await built(store);
     await reader.waitFor(store.head);
     expect(reader.read(centsIn)).toBe(202);
+  });
+
+  it('holds the live queries of a read-only store and of a process that waits to take over', async () => {
+    const log = await filled(shared('one'));
+    const { store, release } = await building(log);
+    await using reader = await openStore({ ...base, log, projections: [spent(2)], readOnly: true });
+    const seen = [reader as unknown as Store, await open(log, [spent(2)])].flatMap(followSpent);
+    release();
+    await built(store);
+    await expect.poll(() => seen, { timeout: 20_000 }).toEqual(Array.from({ length: 8 }, () => [101]));
   });
 
   it('is begun by the process that takes over', async () => {

@@ -1,12 +1,14 @@
 import { join } from 'node:path';
 
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
 
-import { projection, table } from '../../../../../src/entries/index.js';
+import { commandOn, Rejection } from '../../../../../src/entries/commands.js';
+import { projection, table, type MemoirError } from '../../../../../src/entries/index.js';
 import { fileLog } from '../../../../../src/entries/log-file.js';
 import { serve, sessionTables } from '../../../../../src/entries/server.js';
 import { rejectionOf } from '../../../../support/assertions/thrown-errors.js';
+import { holdBuild } from '../../../../support/stores/online-rebuilds.js';
 import { ada, copies, ledger, ledgerCluster, peaks, totals } from '../../../../support/state-machines/ledger.js';
 
 const rebuild = 'online';
@@ -37,6 +39,90 @@ async function stuckCluster(changes?: object) {
   await test.deploy({ rebuild, projections: [failing, peaks()], ...changes });
   return { ...test, cure: () => void (isBroken = false) };
 }
+
+const totalOrZero = commandOn(totals().tables)(z.string(), (tx, id) => {
+  try {
+    return tx.totals.get(id)?.cents;
+  } catch {
+    return 0;
+  }
+});
+
+/** A cluster whose leader has stopped halfway through version 2 of the totals, which will be 200. */
+async function buildingCluster() {
+  const test = await paidCluster();
+  for (let i = 0; i < 30; i++) await test.leader().run('pay', ada(1));
+  const { onFold, reached, release } = holdBuild();
+  const tables = { ...ledger.tables, ...sessionTables() };
+  const commands = { ...ledger.commands, totalOrZero };
+  await test.deploy({ rebuild, tables, commands, projections: [totals(2, onFold)] });
+  await reached;
+  return { ...test, release };
+}
+
+describe('during an online rebuild, a node', () => {
+  it('holds a command that needs the projection, the later calls of run, and a live query', async () => {
+    const { leader, follower, release, states } = await buildingCluster();
+    const node = follower();
+    const seen: unknown[] = [];
+    node.store.live((db) => db.totals.get('ada')?.cents).subscribe((cents) => seen.push(cents));
+    const calls = [
+      node.run('totalOrZero' as 'total', 'ada'),
+      node.run('total', 'ada', { id: 'a' }),
+      node.run('pay', ada(50)),
+      node.run('total', 'ada'),
+    ];
+    await leader().run('pay', ada(1));
+    await node.read(() => undefined);
+    expect(seen).toEqual([]);
+    release();
+    expect((await Promise.all(calls)).map(({ value }) => value)).toEqual([202, 202, undefined, 302]);
+    expect([seen, await states()]).toEqual([[202, 302], 1]);
+  });
+
+  it('fails a command whose time is up without a Rejection, and leaves its id unused', async () => {
+    const { follower, release } = await buildingCluster();
+    const error = await rejectionOf(follower().run('total', 'ada', { id: 'a', timeoutMs: 500 }));
+    expect(error).toMatchObject({ code: 'ProjectionStale', projection: 'totals' });
+    expect(error).not.toBeInstanceOf(Rejection);
+    await follower().run('pay', ada(1));
+    release();
+    expect(await follower().run('total', 'ada', { id: 'a' })).toMatchObject({ value: 202 });
+  });
+
+  it('ends a wait when it closes', async () => {
+    const { follower } = await buildingCluster();
+    const node = follower();
+    const errors = Promise.all([rejectionOf(node.run('total', 'ada')), rejectionOf(node.run('pay', ada(1)))]);
+    await node.read(() => undefined);
+    await node.close();
+    expect(await errors).toMatchObject([{ code: 'StoreClosed' }, { code: 'StoreClosed' }]);
+  });
+
+  it('holds a served command, and the later ones of its user only', async () => {
+    const { follower, release } = await buildingCluster();
+    const handler = serve(follower(), { commands: ledger.commands, authenticate: () => undefined });
+    onTestFinished(() => handler.close());
+    const user = { id: 'ada' };
+    const calls = [handler.run('total', 'ada', { user }), handler.run('pay', ada(50), { user })];
+    await handler.run('pay', ada(1), { user: { id: 'bob' } });
+    release();
+    expect(await Promise.all(calls)).toEqual([202, undefined]);
+  });
+
+  it("ends a follower's live queries and commands when the leader's build fails", async () => {
+    const { all, follower, deploy } = await paidCluster();
+    const failing = totals(2, () => {
+      throw new Error('broken fold');
+    });
+    await deploy({ rebuild, projections: [failing] });
+    const reasons: unknown[] = [];
+    const error = ({ reason }: MemoirError) => void reasons.push(reason);
+    for (const { store } of all()) store.live((db) => db.totals.size).subscribe({ error });
+    await follower().run('total', 'ada').catch(error);
+    await expect.poll(() => reasons, { timeout: 20_000 }).toEqual(Array.from({ length: 4 }, () => 'RebuildFailed'));
+  });
+});
 
 describe("a release with rebuild: 'online'", () => {
   it('builds a new projection from old events, rebuilds it with its dependent, and rolls back', async () => {
