@@ -10,6 +10,7 @@ import { deferred } from '../platform/async/promises.js';
 import { MemoirError } from '../platform/errors.js';
 import { startTimer } from '../platform/platform.js';
 import { staleProjectionOf } from './past/refusals.js';
+import type { ProjectionGuard } from './projection-guard.js';
 
 /** How long a command waits by default, in ms. */
 const TIMEOUT_MS = 10_000;
@@ -28,6 +29,29 @@ type Attempt<A> = (endTurn?: () => void) => Promise<A>;
 interface WaitLimits {
   readonly signal?: Abort | undefined;
   readonly timeoutMs?: number | undefined;
+}
+
+/** Runs the handler of a command, inside its transaction. */
+type GuardHandler = <A>(handler: () => A) => A;
+
+/** Runs a command on a store. Each attempt must call its handler through `guard`. */
+export type RunAfterRebuilds = <A>(
+  caller: string,
+  attempt: (guard: GuardHandler) => Promise<A>,
+  limits: WaitLimits,
+) => Promise<A>;
+
+/** On a store, a turn ends with the handler, so that the commands of one caller still share a commit. */
+export function runAfterRebuilds(rebuilds: Rebuilds, projectionGuard: ProjectionGuard): RunAfterRebuilds {
+  const queues = new RebuildQueues(rebuilds);
+  const guardOf =
+    (endTurn?: () => void): GuardHandler =>
+    (handler) => {
+      const result = projectionGuard.withoutStaleReads(handler);
+      endTurn?.();
+      return result;
+    };
+  return (caller, attempt, limits) => queues.run(caller, (endTurn) => attempt(guardOf(endTurn)), limits);
 }
 
 export class RebuildQueues {

@@ -51,6 +51,9 @@ export class RebuildStatus implements Listener {
   readonly #waiters = new Set<() => void>();
   /** On a node: by projection, why the leader cannot build it. */
   #leaderFailures: ReadonlyMap<string, string> = new Map();
+  /** For a background projection: the status of the store that it follows. */
+  #source: RebuildStatus | undefined;
+  readonly #followers = new Set<RebuildStatus>();
   #needsSnapshot = false;
 
   constructor(parts: RebuildStatusParts) {
@@ -116,6 +119,13 @@ export class RebuildStatus implements Listener {
     const { feed, liveQueries } = this.#parts;
     this.#update();
     if (!feed.closed) feed.after(() => detached(() => liveQueries.reset()));
+    for (const follower of this.#followers) follower.#onFailure();
+  }
+
+  /** Lets the live queries of a background projection wait for the projections of its store. */
+  follow(source: RebuildStatus): void {
+    this.#source = source;
+    source.#followers.add(this);
   }
 
   /** The projections whose tables throw `ProjectionStale` until a rebuild, in reads or in transactions. */
@@ -130,9 +140,11 @@ export class RebuildStatus implements Listener {
   }
 
   /** True until a projection is rebuilt. @throws `ProjectionStale` if its build has failed, or that of a source */
-  isAwaited(projection: string): boolean {
+  isAwaited(projection: string, offset = this.#parts.log.head): boolean {
+    if (this.#source !== undefined) return this.#source.isAwaited(projection, offset);
     const { stale } = this;
-    if (!stale.includes(projection)) return false;
+    // A background projection can still be before the swap.
+    if (!stale.includes(projection)) return this.#parts.projectionPast.stale.at(offset).includes(projection);
     const own = [...this.#failures].map(([name, failure]) => [name, causeOf(failure)] as const);
     for (const [failed, cause] of [...own, ...this.#leaderFailures]) {
       const affected = withReaders(this.#parts.projector!.definitions, ({ name }) => name === failed);
@@ -206,6 +218,7 @@ export class RebuildStatus implements Listener {
   }
 
   end(): void {
+    if (this.#source !== undefined) this.#source.#followers.delete(this);
     this.#update();
   }
 

@@ -40,7 +40,6 @@ export { DROP_UNDEFINED, MACHINE, type MachineSettings } from '../features/state
 export type { IndexStats, StoreStats, TableStats } from '../features/statistics/stats.js';
 export type { CommandStacks, StackTop, UndoStep } from '../features/undo/command-stacks.js';
 export type { UndoableResult, UndoOptions, UndoRange } from '../features/undo/undo-types.js';
-export { staleProjectionOf } from '../projections/past/refusals.js';
 export { RebuildQueues } from '../projections/rebuild-queues.js';
 export { projectionsIn } from '../log/system-catalog/projection-versions.js';
 export { createStore } from './create-store.js';
@@ -75,6 +74,7 @@ export {
   OLD_EVENTS,
   PAST,
   REQUIRE_CONFIRMATION,
+  RUN_AFTER_REBUILDS,
   SETUP,
   STORED_LAST_BATCH,
   type Histograms,

@@ -28,6 +28,7 @@ import type { OffsetRange } from '../log/history/archive.js';
 import type { AnyBatch, ChangeKind } from '../log/batch.js';
 import type { CurrentSchema } from '../codecs/evolution/current-schema.js';
 import type { NameTrace } from '../codecs/schema-history/trace-name.js';
+import type { RunAfterRebuilds } from '../projections/rebuild-queues.js';
 import type { FullParts } from './full-parts.js';
 
 export const COMMAND_STACKS = Symbol.for('memoir.commandStacks');
@@ -41,6 +42,7 @@ export const IS_REWRITING = Symbol.for('memoir.isRewriting');
 export const OLD_EVENTS = Symbol.for('memoir.oldEvents');
 export const PAST = Symbol.for('memoir.past');
 export const REQUIRE_CONFIRMATION = Symbol.for('memoir.requireConfirmation');
+export const RUN_AFTER_REBUILDS = Symbol.for('memoir.runAfterRebuilds');
 export const SETUP = Symbol.for('memoir.setup');
 export const STORED_LAST_BATCH = Symbol.for('memoir.storedLastBatch');
 
@@ -81,6 +83,8 @@ export interface WriterInternals extends HasWrittenBatches {
   /** Reports the findings of checks that only run in development; undefined in production. */
   [DEVELOPMENT_WARN](): Warn | undefined;
   [OLD_EVENTS](): OldEvents | undefined;
+  /** Undefined if the store has no projections. */
+  [RUN_AFTER_REBUILDS](): RunAfterRebuilds | undefined;
 }
 
 /** The internals of the read-only store of a state machine. */

@@ -41,9 +41,11 @@ import {
   IS_ASYNC,
   IS_REWRITING,
   OLD_EVENTS,
+  RUN_AFTER_REBUILDS,
   STORED_LAST_BATCH,
   type WriterInternals,
 } from './internals.js';
+import type { RunAfterRebuilds } from '../projections/rebuild-queues.js';
 import type { Warn } from '../platform/warnings.js';
 import type { Alarm } from '../features/expiry/alarm.js';
 import { startExpiryAlarm } from '../features/expiry/expiry-feature.js';
@@ -159,6 +161,10 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
 
   [OLD_EVENTS](): OldEvents | undefined {
     return oldEventsOf(this.#parts);
+  }
+
+  [RUN_AFTER_REBUILDS](): RunAfterRebuilds | undefined {
+    return this.#parts.afterRebuilds;
   }
 
   with<A>(body: Body<S, A, E>, options: AnyTransactOptions = NO_OPTIONS): DryRun<S, A, E> {

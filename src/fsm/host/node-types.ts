@@ -79,7 +79,8 @@ export interface Release<
    * their readers throw `ProjectionStale`. The leader needs a `log` with the whole history. Default: none, so a cluster
    * with data refuses such a projection, unless `skipBackfill` names it.
    *
-   * A served command that reads such a projection gets 503 meanwhile, which clients retry. `node.status().rebuilds`
+   * Live queries and commands that read such a projection wait for it, as on a store. To keep their order, the calls of
+   * `run` on one node are proposed one at a time meanwhile, as are the commands of one user. `node.status().rebuilds`
    * shows the `problem` of a build, such as its size. If a new leader lacks the history, transfer the leadership. If no
    * node has it, deploy with `skipBackfill` and without `rebuild`; the rows then lack the batches in between.
    */
@@ -231,7 +232,8 @@ export interface ReleaseMethods<S extends Tables, C extends Commands<S, E>, E ex
    * node finds out whether the command was committed, and proposes it again if it was not. While another
    * release is active, its handler runs the command, if the `version` is the same and the schemas give equal inputs.
    * @throws (rejects) the `Rejection` of the command, or one with the code of the error that it has thrown;
-   *   `RowInvalid` for an invalid input; `LogRefused` if the command was not run; `OutcomeUnknown` if it may have been
+   *   `RowInvalid` for an invalid input; `LogRefused` if the command was not run; `OutcomeUnknown` if it may have been;
+   *   `ProjectionStale` if it was not run, because a rebuild has failed or has outlasted the timeout
    */
   run<N extends keyof C & string>(
     name: N,

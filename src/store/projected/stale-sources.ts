@@ -7,12 +7,13 @@ import type { FullParts } from '../full-parts.js';
  * when another release writes the log. Stale ranges that have ended are ignored, so reads work during a build.
  */
 export function refuseStaleSources(
-  { projectionPast }: FullParts,
+  { projectionPast, rebuilds }: FullParts,
   source: FullParts,
   { sources, from }: ProjectionDefinition,
 ): void {
   const derived = [...sources.keys()].filter((name) => source.settings.derivedTables.has(name));
   if (derived.length === 0) return;
+  rebuilds.follow(source.rebuilds);
   const checkSources: CheckTable = (_table, offset) => {
     for (const name of derived) source.projectionPast.checkUpToDate(name, offset);
   };

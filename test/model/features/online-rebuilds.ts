@@ -1,5 +1,6 @@
 // Every release builds its projections after it has opened. One step also writes, and reopens, during such a build.
 import { count, groupBy } from '../../../src/entries/folds.js';
+import type { Tables, View } from '../../../src/entries/index.js';
 import { feature } from '../harness/feature.js';
 import { ON_A_LOG } from '../harness/kinds.js';
 import { expectMatch } from '../harness/match.js';
@@ -14,6 +15,9 @@ export const onlineRebuilds = feature({
     let release = 0;
     let waitsAtOpening = true;
     const measure = (): string => (release % 2 === 0 ? 'even' : 'odd');
+
+    const countIn = (db: View<Tables>): number =>
+      [...db['census']!.scan()].reduce((sum, row) => sum + Number(row[measure()]), 0);
 
     async function waitForBuilds(): Promise<void> {
       const isBuilding = world.writer.stats().rebuilds !== undefined;
@@ -37,8 +41,13 @@ export const onlineRebuilds = feature({
             await world.reopen(() => release++);
             waitsAtOpening = true;
             if (world.writer.stats().rebuilds !== undefined) tookEffect();
+            const counts: unknown[] = [];
+            const next = (value: unknown): void => void counts.push(value);
+            const live = world.writer.live(countIn).subscribe({ next, error: next });
             world.transactions.send(script);
             await (reopens ? world.reopen() : waitForBuilds());
+            if (!reopens) expectMatch('the live census', counts.at(-1), world.writer.read(countIn));
+            live.unsubscribe();
             world.derivedFrom = world.writer.head;
           },
         }),
@@ -46,8 +55,7 @@ export const onlineRebuilds = feature({
       onOpened: () => (waitsAtOpening ? waitForBuilds() : undefined),
       checkView(db, offset) {
         world.unlessStale(offset, () => {
-          const counted = [...db['census']!.scan()].reduce((sum, row) => sum + Number(row[measure()]), 0);
-          expectMatch('the census', counted, rowsOf(world.model.stateAt(offset), 'people').length);
+          expectMatch('the census', countIn(db), rowsOf(world.model.stateAt(offset), 'people').length);
         });
       },
     };

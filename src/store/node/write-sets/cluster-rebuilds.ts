@@ -3,6 +3,8 @@ import { createBatch, type AnyBatch, type AnyChange, type Meta } from '../../../
 import { validSinceEntry } from '../../../log/system-catalog/projection-dependencies.js';
 import { projectionStatus } from '../../../log/system-catalog/projection-versions.js';
 import { Cancellation } from '../../../platform/async/abort.js';
+import { messageOf } from '../../../platform/error-message.js';
+import { staleProjectionOf } from '../../../projections/past/refusals.js';
 import type { ProjectionDefinition } from '../../../projections/definition/projection.js';
 import { endRebuild, ProjectionRebuilder, type RebuildWriter } from '../../../projections/projection-rebuilder.js';
 import type { RebuildStats, RebuildStatus } from '../../../projections/rebuild-status.js';
@@ -85,6 +87,12 @@ export class ClusterRebuilds {
     const { settings, projectionGuard, rebuilds } = this.#parts;
     if (!rebuilds.hasStale || settings.rules.version < 1) return handler;
     return (...args) => projectionGuard.withoutStaleReads(() => handler(...args));
+  }
+
+  /** What the answer to an entry says, if its command has failed on a stale table while `isPending`. */
+  reasonToWait(error: unknown) {
+    const projection = staleProjectionOf(error) ?? this.#stale[0]!.name;
+    return { code: 'ProjectionStale', message: messageOf(error), projection };
   }
 
   stats(): readonly RebuildStats[] {

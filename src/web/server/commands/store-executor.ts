@@ -12,6 +12,7 @@ import {
   type Warn,
 } from '../../../core/facade.js';
 import { DEVELOPMENT_WARN, internalsOf, REQUIRE_CONFIRMATION, runOf, smallerRecording } from '../../../store/facade.js';
+import { RUN_AFTER_REBUILDS } from '../../../store/facade.js';
 import { ProblemError } from '../http/problems.js';
 import { EventLoader } from './event-loader.js';
 import type { Executed, Job, Work } from './executor.js';
@@ -71,7 +72,16 @@ export class StoreExecutor {
 
   /** @param work by default, the handler of the command */
   execute(job: Job, work = handlerWork(job, this.#warn)): Promise<Executed> {
-    return this.#loader.execute(job.request, work, (withEvents) => this.#commit(job, withEvents));
+    const { context } = job.request;
+    const attempt = (own: Work) =>
+      this.#loader.execute(job.request, own, (withEvents) => this.#commit(job, withEvents));
+    const afterRebuilds = internalsOf(this.#store)[RUN_AFTER_REBUILDS]?.();
+    if (afterRebuilds === undefined) return attempt(work);
+    return afterRebuilds(
+      context.userId,
+      (guard) => attempt({ ...work, run: (tx) => guard(() => work.run(tx)) }),
+      context,
+    );
   }
 
   /** Runs a job in a transaction. @param record the job's command record, or a smaller one if that was too large */

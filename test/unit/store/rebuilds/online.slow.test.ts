@@ -306,6 +306,18 @@ describe('an online rebuild', () => {
     expect(errors).toEqual([]);
   });
 
+  it('holds the live query of a background projection that reads the stale one', async () => {
+    const { store, release } = await building(await filled(folder()));
+    const of = { spent: spent(1).tables['spent']! };
+    const reader = await store.project(groupBy({ name: 'reader', of, by: 'buyer', measures: { cents: sum('cents') } }));
+    const seen: unknown[] = [];
+    const next = (value: unknown) => void seen.push(value);
+    reader.live((db) => db.reader.size).subscribe({ next, error: next });
+    await order(store);
+    release();
+    await expect.poll(() => seen).toEqual([102]);
+  });
+
   it('continues when a signal ends a wait', async () => {
     const { store, release } = await building(await filled(folder()));
     const waiting = store.waitForRebuilds({ signal: AbortSignal.timeout(1) });

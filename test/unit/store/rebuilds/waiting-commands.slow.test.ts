@@ -1,0 +1,145 @@
+import * as t from 'io-ts';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+
+import { connect } from '../../../../src/entries/client.js';
+import { commandOn, Rejection } from '../../../../src/entries/commands.js';
+import { openStore, type Projection } from '../../../../src/entries/index.js';
+import { fileLog } from '../../../../src/entries/log-file.js';
+import { sharedLog } from '../../../../src/entries/log-shared.js';
+import { queryOn } from '../../../../src/entries/query.js';
+import { serve, sessionTables } from '../../../../src/entries/server.js';
+import type { LogPlan } from '../../../../src/log/byte-log.js';
+import { rejectionOf } from '../../../support/assertions/thrown-errors.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
+import { fastDisk } from '../../../support/logs/fast-disk.js';
+import { BlockMedium } from '../../../support/logs/memory-block-store.js';
+import { watch } from '../../../support/servers/synced-desk.js';
+import { centsIn, holdBuild, orders, spent } from '../../../support/stores/online-rebuilds.js';
+
+const tables = { orders, spent: spent(1).tables['spent']! };
+const command = commandOn(tables);
+let reads = 0;
+const commands = {
+  order: command(t.number, (tx, cents) => void tx.orders.insert({ id: tx.nextId('orders'), buyer: 'ada', cents }), {
+    allow: true,
+  }),
+  // `centsIn` catches the error of the stale table, which must not change the outcome.
+  total: command(t.null, (tx) => (reads++, centsIn(tx)), { allow: true }),
+  size: command(t.null, (tx) => tx.spent.size, { allow: true }),
+};
+const user = { id: 'ada' };
+
+const folder = (): LogPlan => fileLog({ dir: testFolder(), fsync: 'never', host: { disk: fastDisk } });
+
+function shared(writers: 'one' | 'many'): LogPlan {
+  const medium = new BlockMedium();
+  return sharedLog(() => Promise.resolve(medium.openErasable()), { name: 'test', writers, takeoverMs: 300 });
+}
+
+/** A served store that has stopped halfway through a build, whose total will be 60. */
+async function building(log: LogPlan) {
+  const open = (projection: Projection) =>
+    openStore({
+      tables: { orders, ...sessionTables() },
+      projections: [projection] as unknown as [],
+      log,
+      retain: 'all',
+      rebuild: 'online',
+      onError() {},
+    });
+  const first = await open(spent(1));
+  for (let i = 0; i < 30; i++)
+    await first.transact((tx) => tx.orders.insert({ id: tx.nextId('orders'), buyer: 'ada', cents: 1 }));
+  await first.close();
+  const { onFold, reached, release } = holdBuild();
+  let isBroken = false;
+  const fold = (): void => {
+    onFold();
+    if (isBroken) throw new Error('broken fold');
+  };
+  const store = await open(spent(2, { onFold: fold }));
+  const access = { orders: { read: true }, spent: { read: true } } as const;
+  const handler = serve(store as never, { commands, access, authenticate: () => ({ user }) });
+  onTestFinished(() => Promise.resolve(handler.close()).then(() => store.close()));
+  await reached;
+  reads = 0;
+  const fail = (): void => {
+    isBroken = true;
+    release();
+  };
+  return { store, handler, release, fail };
+}
+
+const whenWaiting = () => expect.poll(() => reads, { timeout: 10_000 }).toBeGreaterThan(0);
+
+describe.each([
+  ['a folder', folder],
+  ['a shared log with one writer', () => shared('one')],
+  ['a shared log with many writers', () => shared('many')],
+])('during an online rebuild on %s', (_, newLog) => {
+  it('handler.run waits for the swap, with the later commands of its user only', async () => {
+    const { handler, release } = await building(newLog());
+    const calls = [
+      handler.run('total', null, { user }),
+      handler.run('size', null, { user }),
+      handler.run('order', 50, { user }),
+      handler.run('total', null, { user }),
+    ];
+    await handler.run('order', 1, { user: { id: 'bob' } });
+    release();
+    expect(await Promise.all(calls)).toEqual([62, 1, undefined, 162]);
+  });
+
+  it("a client's queue keeps its order, and its live query goes on", async () => {
+    const { handler, release } = await building(newLog());
+    const fetch = (url: string, init: RequestInit) => handler(new Request(url, init));
+    const client = connect({ url: 'http://shop.test', tables, commands, user, fetch });
+    onTestFinished(() => client.close());
+    const rows = watch(client.live(queryOn(tables)('spent')));
+    const calls = [client.run('total', null), client.run('order', 50), client.run('total', null)];
+    await handler.run('order', 1, { user: { id: 'bob' } });
+    release();
+    expect(await Promise.all(calls)).toEqual([62, undefined, 162]);
+    await expect.poll(() => rows.last().value, { timeout: 10_000 }).toEqual([{ buyer: 'ada', cents: 162 }]);
+  });
+});
+
+describe('a command that waits for a rebuild', () => {
+  it('gets 503 after its timeout, and leaves its id unused', async () => {
+    const { handler, release } = await building(folder());
+    const body = JSON.stringify({ id: 'a', name: 'total', input: null });
+    const headers = { 'content-type': 'application/json' };
+    const post = () => handler(new Request('http://shop.test/commands', { method: 'POST', headers, body }));
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const answer = post();
+    await whenWaiting();
+    await vi.advanceTimersByTimeAsync(10_000);
+    vi.useRealTimers();
+    expect(await (await answer).json()).toMatchObject({ status: 503, code: 'ProjectionStale' });
+    const retry = post();
+    release();
+    expect(await (await retry).json()).toMatchObject({ status: 'accepted', value: 60 });
+  });
+
+  it('fails without a Rejection if the build fails, and lets the next one run', async () => {
+    const { store, handler, fail } = await building(folder());
+    const calls = Promise.all([rejectionOf(handler.run('total', null, { user })), handler.run('order', 1, { user })]);
+    await whenWaiting();
+    fail();
+    const [error] = await calls;
+    expect(error).toMatchObject({ code: 'ProjectionStale', reason: 'RebuildFailed' });
+    expect([error instanceof Rejection, store.now().orders.size]).toEqual([false, 31]);
+  });
+
+  it('never runs if the server closes meanwhile', async () => {
+    const { store, handler, release } = await building(folder());
+    const errors = [handler.run('total', null, { user }), handler.run('order', 1, { user })].map(rejectionOf);
+    await whenWaiting();
+    handler.close();
+    await Promise.all(errors);
+    release();
+    await store.waitForRebuilds();
+    expect([reads, store.now().orders.size]).toEqual([1, 30]);
+  });
+});
