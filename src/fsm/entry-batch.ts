@@ -1,6 +1,8 @@
-import type { Batch, Meta, Tables } from '../core/facade.js';
-import { internalsOf, STORED_LAST_BATCH, type Store, type StoredRecording } from '../store/facade.js';
-import { withRecord } from './entry-recorder.js';
+import { copyPlain, RECORDING, type Batch, type Meta, type Tables } from '../core/facade.js';
+import type { EntryInfo } from '../features/commands/command-types.js';
+import { NODE_USER, PLAIN_ID_PREFIX } from '../features/commands/own-calls.js';
+import type { PlainCall } from '../features/commands/run-once.js';
+import { internalsOf, smallerRecording, STORED_LAST_BATCH, type Store, type StoredRecording } from '../store/facade.js';
 
 export interface BatchOptions {
   readonly id: string;
@@ -26,4 +28,19 @@ export function sortedMeta(meta: Meta): Meta {
 /** The id of an entry's batch. */
 export function idOf(index: number): string {
   return String(index);
+}
+
+/** Stands for the call of an entry that has none. The time keeps its id unique in a cluster that reuses indexes. */
+export function plainCallOf({ index, at }: EntryInfo, givesUser: boolean): PlainCall {
+  return { user: { ...NODE_USER }, id: givesUser ? `${PLAIN_ID_PREFIX}${at}:${index}` : idOf(index), isPlain: true };
+}
+
+/** Adds a record to `meta`, and shrinks it until `meta` is valid: there, the input is nested two levels deeper. */
+function withRecord(meta: Meta, record: StoredRecording | undefined): Meta {
+  if (record === undefined) return meta;
+  try {
+    return copyPlain({ ...meta, [RECORDING]: record }, 'MetaInvalid') as Meta;
+  } catch {
+    return withRecord(meta, smallerRecording(record));
+  }
 }

@@ -1,3 +1,4 @@
+import { CallRecorder } from '../features/commands/call-recorder.js';
 import type { AnyCommand } from '../features/commands/command-types.js';
 import {
   checkOptionNames,
@@ -25,7 +26,6 @@ import {
 import { CommandGuard } from './command-guard.js';
 import type { AnyFsmOptions } from './fsm-options.js';
 import { EntryApplier } from './entry-applier.js';
-import { EntryRecorder } from './entry-recorder.js';
 import { OUTBOX, outboxCommand } from './outbox-command.js';
 import { checkPreviousOptions } from './previous-options.js';
 import { ReplicatedFsm } from './replicated-fsm.js';
@@ -104,9 +104,10 @@ export function planMachine(options: MachineOptions, hosting: Hosting | undefine
       commands: new Map(Object.entries(all)),
       codec: options.codec ?? json,
       recorder:
-        isActive && record !== undefined && record !== false ? new EntryRecorder(own, record, setup.hosted) : undefined,
+        isActive && record !== undefined && record !== false ? new CallRecorder(own, record, setup.hosted) : undefined,
       onInvalid: onInvalid ?? 'halt',
       hasSameInputs: isActive,
+      givesUser: isActive && machine.rules.version >= 1,
       contiguous: contiguous ?? false,
       development,
       purityWatch: setup.hosted.purityWatch,

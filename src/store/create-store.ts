@@ -2,6 +2,7 @@ import type { Events, NoEvents } from '../codecs/definitions/event-types.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
 import { limitHistory } from '../core/history-limit.js';
 import { refuseLog, withWholeLog } from '../core/store-settings.js';
+import type { Commands } from '../features/commands/command-types.js';
 import type { Projection, TablesOf } from '../projections/definition/projection-types.js';
 import { MemoryWriter } from './writers/memory-writer.js';
 import { memoryStore } from './compose-store.js';
@@ -16,7 +17,7 @@ import { droppedWorkAppends, workStateOf } from './planning/waiting-work.js';
 import { pendingUpgrades } from '../features/upgrades/pending-upgrades.js';
 import { runUpgradesNow } from '../features/upgrades/run-upgrades.js';
 import type { NoTables, OptionalTables, StoreOptions } from './types/options.js';
-import type { Store } from './types/writable-store.js';
+import type { NoCommands, Store, WithCommands } from './types/writable-store.js';
 
 /**
  * Creates a store in memory. Its transactions are synchronous. It keeps its whole log, unless `keep` says otherwise.
@@ -42,7 +43,10 @@ export function createStore<
   const S extends Tables = NoTables,
   E extends Events = NoEvents,
   const P extends readonly Projection[] = readonly [],
->(options: OptionalTables<StoreOptions<S, E>, S> & { readonly projections?: P }): Store<S & TablesOf<P>, E> {
+  C extends Commands<S & TablesOf<P>, E> = NoCommands,
+>(
+  options: OptionalTables<StoreOptions<S, E>, S> & { readonly projections?: P; readonly commands?: C },
+): WithCommands<Store<S & TablesOf<P>, E>, S & TablesOf<P>, E, C> {
   refuseLog(options);
   const resolved = resolveStoreOptions(options);
   // The batches of a state machine are only a window of its consensus log.
@@ -64,5 +68,5 @@ export function createStore<
   for (const append of droppedWorkAppends(parts)) append();
   const store = memoryStore<S & TablesOf<P>, E>(parts, writer);
   settings.machine?.attach(new MachineSetup(parts));
-  return store;
+  return store as WithCommands<typeof store, S & TablesOf<P>, E, C>;
 }

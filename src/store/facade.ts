@@ -21,7 +21,6 @@ export { nextBoundary } from '../features/past-states/timeline/intervals.js';
 export { smallerRecording, type CommandRecorder } from '../features/recorded-commands/command-recorder.js';
 export { createRecorders } from '../features/recorded-commands/create-recorders.js';
 export { recordedCommand } from '../features/recorded-commands/recorded-command.js';
-export { runOf } from '../features/recorded-commands/recording-feature.js';
 export type { StoredRecording } from '../features/recorded-commands/stored-record.js';
 export { verifyOwnSnapshot } from '../features/snapshots/snapshot-loader.js';
 export { SnapshotPace } from '../features/snapshots/snapshot-pace.js';

@@ -2,6 +2,8 @@ import type { Events } from '../codecs/definitions/event-types.js';
 import type { Table, Tables } from '../codecs/definitions/table-types.js';
 import { copyGraph } from '../codecs/values/copy-graph.js';
 import type { AsyncBody } from '../features/async-transactions/async-types.js';
+import { CommandRunner } from '../features/commands/command-runner.js';
+import type { CommandResult, CommandRunOptions } from '../features/commands/command-types.js';
 import type { ErasureReceipt } from '../features/erasure/erasure-types.js';
 import type { Projection } from '../projections/definition/projection-types.js';
 import type { UndoMethod, UndoTarget } from '../features/undo/undo-types.js';
@@ -38,9 +40,11 @@ import type { FullWriter } from './writers/full-writer.js';
 import {
   COMMAND_STACKS,
   DEVELOPMENT_WARN,
+  internalsOf,
   IS_ASYNC,
   IS_REWRITING,
   OLD_EVENTS,
+  REQUIRE_CONFIRMATION,
   STORED_LAST_BATCH,
   type WriterInternals,
 } from './internals.js';
@@ -71,6 +75,7 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
   readonly #writer: FullWriter;
   readonly #effects: OutboxProcessor | undefined;
   #asyncTransactions: AsyncTransactionRunner | undefined;
+  #commands: CommandRunner | undefined;
   /** Undefined if no rows expire. */
   #expiryAlarm: Alarm | undefined;
   readonly #timers: TimerRunner;
@@ -121,6 +126,16 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
       this.#parts.writes.countError(error);
       throw error;
     }
+  }
+
+  /** The types depend on the commands: see `RunMethod`. */
+  run(name: string, input: unknown, options?: CommandRunOptions): Promise<CommandResult<unknown>> {
+    this.#commands ??= new CommandRunner(this.#parts, {
+      transact: (body, given) => this.transact(body as never, given) as never,
+      requireConfirmation: (body) => internalsOf(this)[REQUIRE_CONFIRMATION]?.(body) === true,
+      sync: (this as { sync?: () => Promise<void> }).sync?.bind(this),
+    });
+    return this.#commands.run(name, input, options);
   }
 
   /** The type of the result depends on the options: see `UndoMethod`. */

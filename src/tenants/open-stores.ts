@@ -1,10 +1,11 @@
 import type { Events, NoEvents } from '../codecs/definitions/event-types.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
+import type { Commands } from '../features/commands/command-types.js';
 import type { Projection, TablesOf } from '../projections/definition/projection-types.js';
 import type { FollowingStore } from '../store/types/following-store.js';
 import type { NoTables, OptionalTables } from '../store/types/options.js';
 import type { SharedStore } from '../store/types/shared-store.js';
-import type { DurableStore } from '../store/types/writable-store.js';
+import type { DurableStore, NoCommands, WithCommands } from '../store/types/writable-store.js';
 import { detached } from '../platform/async/async-context.js';
 import { closeOnError } from '../store/opening/phases.js';
 import { NamedStores } from './named-stores.js';
@@ -80,9 +81,19 @@ export function openStores<
   E extends Events = NoEvents,
   const P extends readonly Projection[] = readonly [],
   IsShared extends boolean = boolean,
+  C extends Commands<S & TablesOf<P>, E> = NoCommands,
 >(
-  options: OptionalTables<StoresOptions<S, E, IsShared>, S> & { readonly projections?: P },
-): Promise<Stores<[IsShared] extends [true] ? SharedStore<S & TablesOf<P>, E> : DurableStore<S & TablesOf<P>, E>>>;
+  options: OptionalTables<StoresOptions<S, E, IsShared>, S> & { readonly projections?: P; readonly commands?: C },
+): Promise<
+  Stores<
+    WithCommands<
+      [IsShared] extends [true] ? SharedStore<S & TablesOf<P>, E> : DurableStore<S & TablesOf<P>, E>,
+      S & TablesOf<P>,
+      E,
+      C
+    >
+  >
+>;
 export async function openStores(options: object): Promise<unknown> {
   const settings = storesSettings(options as AnyStoresOptions);
   return detached(async () => {

@@ -6,6 +6,7 @@ import type { Codec, TypeOf } from '../../codecs/values/codec.js';
 import type { Change } from '../../log/batch.js';
 import type { Transaction } from '../../txn/transaction-types.js';
 import type { PersonalFields } from '../../codecs/definitions/personal-fields.js';
+import type { Abort } from '../../platform/async/abort.js';
 import type { Caller, TraceContext, User } from '../sessions/caller.js';
 import type { Refusal } from '../sessions/outcomes.js';
 
@@ -91,7 +92,7 @@ export interface CommandOptions<I, C = Codec> {
   readonly deterministic?: boolean;
 }
 
-/** The option `record` of `serve`, and of a cluster's release. */
+/** The option `record` of a store, of `serve`, and of a cluster's release. */
 export interface RecordingOptions<U extends User = User> {
   /** The fields of the user to record beside `id`. For a replay, name all that handlers read. Default: none. */
   readonly user?: readonly (keyof U & string)[];
@@ -101,7 +102,7 @@ export interface RecordingOptions<U extends User = User> {
   readonly bytesMax?: number;
 }
 
-/** What a server or a node with the option `record` stores of a command's input. */
+/** What a store, a server or a node with the option `record` stores of a command's input. */
 export interface CommandRecordingOptions<I, U extends User = User> {
   /**
    * Declares which fields hold personal data, and whose, as for an event; `erase` then replaces exactly these fields.
@@ -170,7 +171,7 @@ export interface Upcast<I, C = Codec> {
   readonly to: (input: never) => I | Readonly<Record<string, unknown>>;
 }
 
-/** Commands by name, as passed to `createFsm`, `serve` and `connect`. */
+/** Commands by name, as passed to a store, a node, `serve` and `connect`. */
 export type Commands<S extends Tables, E extends EventSchemas = NoEvents> = Readonly<
   Record<string, Command<S, never, unknown, E>>
 >;
@@ -186,6 +187,57 @@ export type InputOf<C> = C extends { readonly schema: infer Z }
 export type AnswerOf<C> = {
   [N in keyof C]: C[N] extends { readonly handler: (...args: never) => infer A } ? A : never;
 }[keyof C];
+
+/** Options of `store.run`. A node has the same ones. */
+export interface CommandRunOptions {
+  /**
+   * Makes the call safe to repeat for 24 hours: a repetition gets the first result, `Rejection` or refused write, with
+   * `repeated: true`. After any other error, it runs the command again. Needs `sessionTables()`, and a result that is
+   * plain data. Default: none.
+   */
+  readonly id?: string;
+  /** How long to wait for the outcome, in ms. Default: 10,000. */
+  readonly timeoutMs?: number;
+  /** Ends the wait. It does not undo a command that has run. */
+  readonly signal?: Abort;
+}
+
+/** What a command has returned. */
+export interface CommandResult<A> {
+  readonly value: A;
+  /** The offset of its batch, or the store's head if it has written nothing. */
+  readonly offset: number;
+  /** Set if an earlier call with the same `id` has run the command. The `value` is from then. */
+  readonly repeated?: true;
+}
+
+/** The method of a store that has the option `commands`. */
+export interface RunMethod<C> {
+  /**
+   * Runs a command in a transaction, as the user `{ id: 'memoir.node' }`, and resolves when it is committed. It is
+   * asynchronous in memory too, like `run` of a node.
+   *
+   * @throws (rejects) the `Rejection` of the command, or one with the code of the error that it has thrown;
+   *   `RowInvalid` for an invalid input; `LogRefused` if the command was not run; `OutcomeUnknown` if it may have been
+   *
+   * @example
+   * ```ts
+   * import * as t from 'io-ts';
+   * import { createStore, table } from 'memoir';
+   * import { commandOn } from 'memoir/commands';
+   *
+   * const tables = { notes: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
+   * const add = commandOn(tables)(t.string, (tx, id) => tx.notes.insert({ id }));
+   * const store = createStore({ tables, commands: { add } });
+   * console.log(await store.run('add', 'n1')); // { value: { id: 'n1' }, offset: 1 }
+   * ```
+   */
+  run<N extends keyof C & string>(
+    name: N,
+    input: InputOf<C[N]>,
+    options?: CommandRunOptions,
+  ): Promise<CommandResult<AnswerOf<Pick<C, N>>>>;
+}
 
 export type AnyCommand = Command<Tables, never, unknown>;
 

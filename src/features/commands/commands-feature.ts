@@ -1,35 +1,57 @@
+import type { TableDefinition } from '../../codecs/definitions/table.js';
 import { isObject } from '../../codecs/values/codec.js';
 import { invalidDefinition as invalid, show } from '../../platform/errors.js';
+import type { Warn } from '../../platform/warnings.js';
+import { createRecorders } from '../recorded-commands/create-recorders.js';
+import { CallRecorder } from './call-recorder.js';
 import { CommandInputCoder, type InputEncoding } from './command-input.js';
-import type { AnyCommand, RecordingOptions } from './command-types.js';
+import type { AnyCommand, Command, RecordingOptions } from './command-types.js';
 
 export interface CommandSettings {
   /** The commands of the program by name. In a state machine, `setCommands` can replace the entries of both maps. */
   readonly commands: ReadonlyMap<string, AnyCommand>;
   /** Checks, encodes and upcasts the inputs of each command. */
   readonly commandInputs: ReadonlyMap<string, CommandInputCoder>;
+  /** Undefined unless the store has the option `record`. A state machine records its entries itself. */
+  readonly callRecorder: CallRecorder | undefined;
+}
+
+interface OtherSettings extends InputEncoding {
+  readonly definitions: ReadonlyMap<string, TableDefinition>;
+  readonly onError: (error: unknown) => void;
+  readonly warn: Warn;
 }
 
 /** The options that a store shares with a node. */
 export interface CommandStoreOptions {
   /** The commands by name, defined with `commandOn` of `memoir/commands`. `run` runs them. Default: none. */
-  readonly commands?: Readonly<Record<string, { readonly handler: (...args: never) => unknown }>>;
+  // oxlint-disable-next-line typescript/no-explicit-any -- `createStore` and `openStore` check the tables and events
+  readonly commands?: Readonly<Record<string, Command<any, never, unknown, any>>>;
   /** Stores the name and input of each command of `run` in its batch, for audits and `replay`. Default: false. */
   readonly record?: boolean | RecordingOptions;
 }
 
 /** @throws `DefinitionInvalid` */
-export function commandSettings({ commands = {} }: CommandStoreOptions, encoding: InputEncoding): CommandSettings {
+export function commandSettings(options: CommandStoreOptions, others: OtherSettings): CommandSettings {
+  const { commands = {}, record = false } = options;
   if (!isObject(commands) || Array.isArray(commands))
     throw invalid('commands', `must be an object of commands by name, got ${show(commands)}`);
   const settings = { commands: new Map(), commandInputs: new Map() };
-  setCommands(settings, commands as Readonly<Record<string, AnyCommand>>, encoding);
-  return settings;
+  const given = commands as Readonly<Record<string, AnyCommand>>;
+  setCommands(settings, given, others);
+  if (record === false) return { ...settings, callRecorder: undefined };
+  const { definitions, onError, warn } = others;
+  const definitionOf = (table: string) => definitions.get(table);
+  const callRecorder = new CallRecorder(given, record, {
+    createRecorders: (described, option) => createRecorders(described, option, { definitionOf, onError }),
+    warn,
+  });
+  return { ...settings, callRecorder };
 }
 
 /** Replaces the commands, for a release of a node that changes nothing else. @throws `DefinitionInvalid` */
 export function setCommands(
-  settings: CommandSettings,
+  settings: Omit<CommandSettings, 'callRecorder'>,
   given: Readonly<Record<string, AnyCommand>>,
   encoding: InputEncoding,
 ): void {

@@ -51,7 +51,8 @@ type UserOf<Info> = Info extends CallInfo<infer U> ? U : User;
 export interface DefineCommands<S extends Tables, E extends EventSchemas = NoEvents> extends DefineCommand<S, E> {
   /**
    * Returns a function that defines commands which users call through `memoir/server`. The third argument of their
-   * handlers also has `user`, `id`, `idFor` and `newId`. An entry without a user is rejected with `UserMissing`.
+   * handlers also has `user`, `id`, `idFor` and `newId`. With `run` of a store or a node, the user is
+   * `{ id: 'memoir.node' }`. An entry of `createFsm` without a user is rejected with `UserMissing`.
    *
    * @typeParam U what `authenticate` returns as the user
    */

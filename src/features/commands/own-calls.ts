@@ -1,6 +1,7 @@
 // The calls that a program makes itself, with `run` or a timer. Stores and nodes make them alike, so that an id
 // stays valid when a store moves into a cluster.
 
+import type { Abort } from '../../platform/async/abort.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { checkCommand } from '../../txn/body-result.js';
 import { callInfo } from '../sessions/caller.js';
@@ -11,10 +12,28 @@ import { refusePromise, type IdCall } from './run-once.js';
 /** The user to whom these calls belong. */
 export const NODE_USER = { id: 'memoir.node' };
 
+/** Begins the id that a handler gets for a call without one. */
+export const PLAIN_ID_PREFIX = 'memoir.run:';
+
 /** How long an id is remembered, in ms. A server has the same default. */
 const RETENTION_MS = 24 * 3_600_000;
 
 const ID_LENGTH_MAX = 256;
+
+/** The default time limit of a call, in ms. */
+export const TIMEOUT_MS = 10_000;
+
+export function unknownCommand(name: string, known: readonly string[]): MemoirError {
+  const advice = known.length === 0 ? 'pass it in the option commands' : `the commands are ${known.join(', ')}`;
+  return new MemoirError('OptionInvalid', `unknown command ${JSON.stringify(name)}: ${advice}`);
+}
+
+/** @throws `OptionInvalid`, `WaitAborted` */
+export function checkCallLimits(timeoutMs: unknown, signal: Abort | undefined): void {
+  if (typeof timeoutMs !== 'number' || !(timeoutMs > 0))
+    throw new MemoirError('OptionInvalid', `timeoutMs must be above 0, got ${show(timeoutMs)}`);
+  if (signal?.aborted === true) throw new MemoirError('WaitAborted', 'the call was aborted before it began');
+}
 
 /** @param input as the caller has passed it @throws `OptionInvalid` */
 export function callWithId(name: string, command: AnyCommand, input: unknown, id: unknown): IdCall {

@@ -32,7 +32,7 @@ export class Rejection extends Error {
   override readonly name = 'Rejection';
   /** A text to show to the user. Unlike `message`, it leaves the server, unless it has more than 1,000 characters. */
   declare readonly userMessage?: string;
-  /** Set by `node.run` if this is the stored rejection of an earlier call with the same `id`. */
+  /** Set by `run` of a store or a node if this is the stored rejection of an earlier call with the same `id`. */
   declare readonly repeated?: true;
 
   /**

@@ -2,6 +2,7 @@ import { COMMAND_IDS, OUTCOMES, SESSIONS } from '../../codecs/schema/table-roles
 import type { Meta } from '../../log/batch.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { Transaction } from '../../txn/transaction-types.js';
+import type { PublicTransaction } from '../../txn/transaction.js';
 import { callInfo, sequenceId, type TraceContext, type User } from '../sessions/caller.js';
 import { ERASED_DIGEST, type Refusal } from '../sessions/outcomes.js';
 import { rejectionReason } from './rejection.js';
@@ -14,6 +15,8 @@ interface AnyCall {
   readonly retentionMs: number;
   /** The outcome to record instead of running the handler. */
   readonly refusal?: Refusal | undefined;
+  /** Whether a retry must get that refusal. Set after the handler has failed, and never encoded. */
+  readonly isFinal?: boolean | undefined;
   readonly trace?: TraceContext | undefined;
 }
 
@@ -33,6 +36,12 @@ export interface IdCall extends AnyCall {
 }
 
 export type Call = SequenceCall | IdCall;
+
+/** A call of `run` without an id. Its outcome is not stored, and its `id` is only for the handler and the record. */
+export interface PlainCall extends Omit<AnyCall, 'retentionMs'> {
+  readonly id: string;
+  readonly isPlain: true;
+}
 
 /** The outcome of a call. */
 export interface CallResult extends CallAnswer, StoredOutcome {}
@@ -54,16 +63,29 @@ const EXPIRY_STEPS = 32;
 /** The most confirmed outcomes that one command deletes. The next ones delete the rest. */
 export const FORGET_MAX = 1024;
 
-export function idOfCall(call: Call): string {
+export function idOfCall(call: Call | PlainCall): string {
   return 'client' in call ? sequenceId(call.client, call.sequence) : call.id;
 }
 
 /**
  * Runs a command unless it has run before or is not next in turn, and records its outcome in the same transaction. If
- * that transaction fails, the caller repeats the call with a `refusal`, so that the failure is remembered, too.
+ * that transaction fails, the caller repeats the call as a `refusedCall`, so that the failure can be remembered.
  */
-export function runOnce(tx: object, call: Call, run: () => unknown): CallResult {
+export function runOnce(tx: object, call: Call | PlainCall, run: () => unknown): CallResult {
+  if ('isPlain' in call) return outcomeOf(call, run);
   return 'client' in call ? runInSequence(tx as Tx, call, run) : runById(tx as Tx, call, run);
+}
+
+/**
+ * True if the outcome of a call is stored. An id remembers results, Rejections and refused writes; after any other
+ * failure, a retry runs the command again. A queue stores every failure, since its next command must not wait for one.
+ */
+export function isRemembered(call: Call | PlainCall): boolean {
+  const { refusal } = call;
+  if ('isPlain' in call) return false;
+  if ('client' in call || refusal === undefined) return true;
+  // A server has refused the call before its handler ran. Its own refusals have a reason or a path.
+  return call.isFinal ?? (refusal.code !== 'CommandFailed' && (refusal.reason ?? refusal.path) === undefined);
 }
 
 function runInSequence(tx: Tx, call: SequenceCall, run: () => unknown): CallResult {
@@ -98,11 +120,18 @@ function runById(tx: Tx, call: IdCall, run: () => unknown): CallResult {
   if (after !== undefined && !ids.has([user, after])) return EARLY;
 
   const result = outcomeOf(call, run);
+  // Entries of 0.12 store every failure.
+  if (!isRemembered(call) && rulesVersionOf(tx) >= 1) return result;
   ids.insert({ user, id, digest, expires: tx.at + call.retentionMs, value: result.value, refusal: result.refusal });
   return result;
 }
 
-function outcomeOf({ refusal }: Call, run: () => unknown): CallResult {
+/** The transaction may be from another copy of memoir. */
+function rulesVersionOf(tx: object): number {
+  return (tx.constructor as typeof PublicTransaction).openOf(tx as PublicTransaction).rulesVersion;
+}
+
+function outcomeOf({ refusal }: Call | PlainCall, run: () => unknown): CallResult {
   if (refusal !== undefined) return { kind: 'new', value: undefined, refusal };
   return { kind: 'new', value: refusePromise(run()), refusal };
 }
@@ -124,23 +153,26 @@ export function expiredRefusal(cause: string): Refusal {
   return { code: 'OutcomeUnknown', reason: 'CommandExpired', message };
 }
 
-/** The refusal to record after a call has failed; undefined if even the smallest one could not be stored. */
-export function refusalAfter({ refusal }: Call, error: unknown): Refusal | undefined {
-  if (refusal === undefined) return refusalOf(error);
-  const { code, data, userMessage } = refusal;
+/** The call that records the failure of a call; undefined if even the smallest refusal could not be stored. */
+export function refusedCall<C extends Call | PlainCall>(call: C, error: unknown): C | undefined {
+  if (call.refusal === undefined) {
+    const { code, isUnexpected = false } = rejectionReason(error);
+    return { ...call, refusal: refusalOf(error), isFinal: !isUnexpected && code !== 'CommandFailed' };
+  }
+  const { code, data, userMessage } = call.refusal;
   // The refusal's data may be too large, or not plain. Even its message may exceed the limits of the store.
-  if (data !== undefined) return { code, ...optionalDetails({ userMessage }) };
-  return userMessage === undefined ? undefined : { code };
+  if (data !== undefined) return { ...call, refusal: { code, ...optionalDetails({ userMessage }) } };
+  return userMessage === undefined ? undefined : { ...call, refusal: { code } };
 }
 
 /** The third argument of the handler of a call. */
-export function infoOfCall(call: Call, at: number, index?: number, term?: number) {
+export function infoOfCall(call: Call | PlainCall, at: number, index?: number, term?: number) {
   const info = callInfo(call.user, idOfCall(call), at, index, term);
   return call.trace === undefined ? info : { ...info, trace: { ...call.trace } };
 }
 
 /** The `meta` of a call's batch. A refused call gets no `actor`, since it has nothing that the user could undo. */
-export function metaOfCall(command: string, { user, refusal, trace }: Call): Meta {
+export function metaOfCall(command: string, { user, refusal, trace }: Call | PlainCall): Meta {
   if (refusal === undefined) return { actor: String(user.id), command, ...trace };
   return { code: refusal.code, command, outcome: 'rejected', ...trace };
 }

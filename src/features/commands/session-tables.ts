@@ -41,7 +41,7 @@ export interface CommandIdRow extends StoredOutcome {
 }
 
 /**
- * The tables in which a store records which commands have run. `sessionTables` creates them; only the server writes to
+ * The tables in which a store records which commands have run. `sessionTables` creates them; only memoir writes to
  * them.
  */
 export type SessionTables = {
@@ -51,14 +51,14 @@ export type SessionTables = {
 };
 
 /**
- * Defines the tables that a store or a state machine needs to run commands from the network exactly once. Spread the
+ * Defines the tables that a store or a state machine needs to run commands with ids exactly once. Spread the
  * result into its `tables`. They are ordinary tables, so they are included in logs, snapshots and replicas.
  *
  * @example
  * ```ts
  * import * as t from 'io-ts';
  * import { createStore, table } from 'memoir';
- * import { sessionTables } from 'memoir/server';
+ * import { sessionTables } from 'memoir/commands';
  *
  * const tables = { notes: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
  * const store = createStore({ tables: { ...tables, ...sessionTables() } });

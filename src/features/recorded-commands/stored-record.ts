@@ -36,7 +36,7 @@ export interface StoredRecording {
   readonly unset?: readonly string[];
   /** Set if the user object had fields that `record.user` does not list. */
   readonly partialUser?: true;
-  /** Set for `node.run` without an id: the handler got no user, and its answer is not stored. */
+  /** Set for `run` of a store or a node without an id: its answer is not stored. */
   readonly direct?: true;
   readonly input?: unknown;
   /** See `propertyOrder`. */

@@ -170,9 +170,9 @@ export interface RequestOptions extends WaitOptions {
 /** Options of `node.run`. */
 export interface NodeRunOptions extends RequestOptions {
   /**
-   * Makes the call safe to repeat for 24 hours, on any node: a repetition gets the first value or rejection code, with
-   * `repeated: true`. Needs `sessionTables()`, and a result that is plain data. The handler's `user` is then
-   * `{ id: 'memoir.node' }`. Default: none.
+   * Makes the call safe to repeat for 24 hours, on any node: a repetition gets the first result, `Rejection` or refused
+   * write, with `repeated: true`. After any other error, it runs the command again. Needs `sessionTables()`, and a
+   * result that is plain data. Default: none.
    */
   readonly id?: string;
 }

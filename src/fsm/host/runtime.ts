@@ -1,13 +1,5 @@
-import {
-  Cancellation,
-  MemoirError,
-  nodeVersion,
-  onAbort,
-  platform,
-  show,
-  startTimer,
-  type Abort,
-} from '../../core/facade.js';
+import { Cancellation, nodeVersion, onAbort, platform, startTimer, type Abort } from '../../core/facade.js';
+import { checkCallLimits, TIMEOUT_MS } from '../../features/commands/own-calls.js';
 import type { RequestOptions } from './node-types.js';
 
 /** The hidden option of `openNode` that lets a simulation replace the `Runtime`. */
@@ -55,8 +47,7 @@ export function runtimeUntil(ended: Abort, runtime: Runtime): Runtime {
   return { ...runtime, after };
 }
 
-/** The default time limit of a call, in ms. */
-export const TIMEOUT_MS = 10_000;
+export { TIMEOUT_MS };
 
 /** The default time limit of calls that read or write the whole state, in ms. */
 export const LONG_TIMEOUT_MS = 60_000;
@@ -86,9 +77,7 @@ export class Deadline extends Cancellation implements Disposable {
 
   constructor(runtime: Runtime, { timeoutMs = TIMEOUT_MS, signal }: RequestOptions = {}) {
     super();
-    if (typeof timeoutMs !== 'number' || !(timeoutMs > 0))
-      throw new MemoirError('OptionInvalid', `timeoutMs must be above 0, got ${show(timeoutMs)}`);
-    if (signal?.aborted === true) throw new MemoirError('WaitAborted', 'the call was aborted before it began');
+    checkCallLimits(timeoutMs, signal);
     this.#stops = [runtime.after(timeoutMs, () => this.abort()), onAbort(signal, () => this.abort())];
   }
 

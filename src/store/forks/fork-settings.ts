@@ -69,9 +69,15 @@ function warnOfOmitted({ options }: FullSettings, given: GivenOptions, warn: War
   warn('DefinitionsOmitted', {}, () => `${problem}. Pass those of the release, or empty ones if it has none`);
 }
 
-function inheritedOptions({ options, linker, machine }: FullSettings, hasDefinitions: boolean) {
-  const inherited = { ...options, tables: linker.tables };
-  if (hasDefinitions) for (const name of DEFINITIONS) delete inherited[name];
+function inheritedOptions({ options, linker, machine, commands }: FullSettings, hasDefinitions: boolean) {
+  // The commands of a node may have changed since it was opened.
+  const inherited: FullSettings['options'] = {
+    ...options,
+    tables: linker.tables,
+    commands: Object.fromEntries(commands),
+  };
+  if (hasDefinitions)
+    for (const name of [...DEFINITIONS, 'commands', 'record']) Reflect.deleteProperty(inherited, name);
   const dropsAll = machine !== undefined && inherited.drop === undefined;
   return dropsAll ? { ...inherited, drop: DROP_UNDEFINED } : inherited;
 }

@@ -2,6 +2,7 @@ import type { ConsumeMethod, NamedConsumerMethods } from '../../features/consume
 import type { IndexesOf, IndexSpec, RowOf, Table, Tables } from '../../codecs/definitions/table-types.js';
 import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
 import type { Block, Policy } from '../../features/consumers/backpressure.js';
+import type { Commands, RunMethod } from '../../features/commands/command-types.js';
 import type { Position } from '../../log/position.js';
 import type { VerifiedSnapshot } from '../../features/snapshots/verified-snapshot.js';
 import type { View } from '../../engine/views/view-types.js';
@@ -192,9 +193,15 @@ export interface ForkMethod<S extends Tables, E extends Events = NoEvents> {
    *
    * @throws (rejects) also `DefinitionInvalid`, `SchemaIncompatible`, and errors for rows that do not fit
    */
-  fork<const T extends Tables, F extends Events = NoEvents, const P extends readonly Projection[] = readonly []>(
-    options: ForkOptions & Omit<StoreOptions<T, F>, 'snapshot' | 'lineage' | 'clock'> & { readonly projections?: P },
-  ): Promise<Fork<T & TablesOf<P>, F>>;
+  fork<
+    const T extends Tables,
+    F extends Events = NoEvents,
+    const P extends readonly Projection[] = readonly [],
+    C extends Commands<T & TablesOf<P>, F> = NoCommands,
+  >(
+    options: ForkOptions &
+      Omit<StoreOptions<T, F>, 'snapshot' | 'lineage' | 'clock'> & { readonly projections?: P; readonly commands?: C },
+  ): Promise<WithCommands<Fork<T & TablesOf<P>, F>, T & TablesOf<P>, F, C>>;
   /**
    * Creates an independent in-memory store that starts from a retained state of this one. Close the fork when you are
    * done. It also closes when this store erases values, is restored, or closes.
@@ -282,4 +289,17 @@ interface SchemaMethods<S extends Tables, E extends Events, K extends keyof Stor
     name: N & NewName<N, keyof S>,
     definition: T,
   ): StoreOfKind<WithTable<S, N, T>, E>[K];
+}
+
+/** The commands of a store that has none. */
+export type NoCommands = Readonly<Record<never, never>>;
+
+/** The store `T`, with `run` if it has commands. A fork without definitions of its own has them too. */
+export type WithCommands<T, S extends Tables, E extends Events, C> = [keyof C] extends [never]
+  ? T
+  : CommandMethods<S, E, C> & T;
+
+/** What the option `commands` adds to a store. */
+export interface CommandMethods<S extends Tables, E extends Events, C> extends RunMethod<C> {
+  fork(options?: ForkOptions & { readonly tables?: undefined }): Promise<CommandMethods<S, E, C> & Fork<S, E>>;
 }

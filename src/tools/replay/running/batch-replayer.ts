@@ -15,7 +15,7 @@ import { upgradeStatus } from '../../../log/system-catalog/upgrade-progress.js';
 import { MemoirError, type ErrorCode } from '../../../platform/errors.js';
 import type { AnyBody } from '../../../txn/transaction-runner.js';
 import { PublicTransaction } from '../../../txn/transaction.js';
-import { watchValues } from '../../../web/server/commands/impure-commands.js';
+import { watchValues } from '../../../features/commands/impure-commands.js';
 import { CannotRerun, type Obstacle, type Rerun } from '../sources/command-source.js';
 import { mergeBatch } from './merge-batch.js';
 import { MissingStreams, type OldStreams } from './old-streams.js';
@@ -56,6 +56,8 @@ export class BatchReplayer {
   readonly #target: ReplayTarget;
   readonly #streams: OldStreams;
   readonly #resolve: ResolveInBatch | undefined;
+  /** The calls that had failed, and have now succeeded. Their retries get this outcome, and do not run. */
+  readonly #repaired = new Map<string | undefined, RecordedOutcome>();
 
   constructor(target: ReplayTarget, streams: OldStreams, resolve: ResolveInBatch | undefined) {
     this.#target = target;
@@ -67,6 +69,8 @@ export class BatchReplayer {
   run(original: AnyBatch, rerun: Rerun): Replayed | Obstacle | MissingStreams {
     const target = this.#target;
     const meta = withoutRecording(original.meta);
+    const first = this.#repaired.get(rerun.call);
+    if (first !== undefined) return { batch: target.commit(original, meta, NOTHING), outcome: first };
     let impurity: string | undefined;
     const watched: Rerun = {
       ...rerun,
@@ -80,7 +84,9 @@ export class BatchReplayer {
     try {
       const accepted = rerun.outcome.status === 'accepted' ? meta : acceptedMeta(meta, rerun);
       const batch = target.commit(original, accepted, body, rerun.run.at);
-      return { batch, outcome: { status: 'accepted', value: batch.result }, impurity };
+      const outcome = { status: 'accepted', value: batch.result } as const;
+      if (rerun.call !== undefined && rerun.outcome.status === 'rejected') this.#repaired.set(rerun.call, outcome);
+      return { batch, outcome, impurity };
     } catch (error) {
       if (error instanceof MissingStreams) return error;
       if (error instanceof CannotRerun) return error.obstacle;

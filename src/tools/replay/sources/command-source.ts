@@ -8,6 +8,8 @@ import type { MergedCommand, ReplayedCommand } from '../replay-types.js';
 /** A recorded command, paired with its current handler. */
 export interface Rerun {
   readonly name: string;
+  /** Equal for the attempts of one call with an id. */
+  readonly call?: string | undefined;
   /** The transaction in which the command originally ran. */
   readonly run: CommandRun;
   readonly outcome: RecordedOutcome;

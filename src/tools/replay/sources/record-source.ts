@@ -1,4 +1,5 @@
 import type { AnyCommand } from '../../../features/commands/command-types.js';
+import { PLAIN_ID_PREFIX } from '../../../features/commands/own-calls.js';
 import { recordedCommand } from '../../../features/recorded-commands/recorded-command.js';
 import { storedRecordOf } from '../../../features/recorded-commands/stored-record.js';
 import type { AnyBatch, Meta } from '../../../log/batch.js';
@@ -31,19 +32,22 @@ export class RecordSource implements CommandSource {
     if (!command.reads(version)) return { name, reason: 'version' };
     if (incomplete !== undefined) return { name, reason: incomplete };
     const { validity, input: validated } = command.validate(version, input);
-    const { partialUser = false, direct = false } = storedRecordOf(batch.meta)!;
+    const { partialUser = false, direct = false, checksum } = storedRecordOf(batch.meta)!;
+    // Under the rules of 0.12, a call without an id has no user.
+    const lacksUser = direct && !record.id.startsWith(PLAIN_ID_PREFIX);
     const { index = 0, term = 0 } = entryOf(batch) ?? {};
     const execute: Rerun['execute'] = (tx) =>
       withRecordedUser(record, partialUser, (watched) => {
         if (validity === 'invalid') throw new CannotRerun({ name, reason: 'input' });
-        const info = direct
+        const info = lacksUser
           ? { index, term, at: tx.at }
           : withTrace(callInfo(watched, record.id, tx.at, index, term), batch.meta);
         return command.handler(tx, command.read(version, validated) as never, info);
       });
     const isUnvalidated = validity === 'unknown';
     const describe = () => ({ name, input, user: direct ? undefined : user });
-    return { name, run, outcome, hasAnswer: !direct, isUnvalidated, execute, describe };
+    const call = direct ? undefined : JSON.stringify([user.id, record.id, checksum]);
+    return { name, call, run, outcome, hasAnswer: !direct, isUnvalidated, execute, describe };
   }
 
   #unrecordedCommand(batch: AnyBatch): FoundCommand {

@@ -7,7 +7,7 @@ import { fieldsOf, mayTransform } from '../../../codecs/standard-schema/may-tran
 import { cloneData, isPlainObject } from '../../../codecs/values/plain-data.js';
 import { ignoreRejection, isThenable } from '../../../platform/async/promises.js';
 import { getOrInsert } from '../../../platform/collections/maps.js';
-import { watchValues } from '../../../web/server/commands/impure-commands.js';
+import { watchValues } from '../../../features/commands/impure-commands.js';
 import { sameCommonParts } from '../report/comparison.js';
 
 export interface Validated {

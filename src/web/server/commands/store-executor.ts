@@ -1,48 +1,22 @@
+import { executeCall, type CallStore, type Execution } from '../../../features/commands/execute-call.js';
+import { warnIfImpure } from '../../../features/commands/impure-commands.js';
 import { isRefusedWrite, Rejection, rejectionReason } from '../../../features/commands/rejection.js';
-import { infoOfCall, metaOfCall, refusalAfter, runOnce, type CallResult } from '../../../features/commands/run-once.js';
-import {
-  cloneData,
-  MemoirError,
-  checkCommand,
-  RECORDING,
-  type ErrorCode,
-  type Meta,
-  type Tables,
-  type Transaction,
-  type Warn,
-} from '../../../core/facade.js';
-import { DEVELOPMENT_WARN, internalsOf, REQUIRE_CONFIRMATION, runOf, smallerRecording } from '../../../store/facade.js';
+import { infoOfCall } from '../../../features/commands/run-once.js';
+import { cloneData, MemoirError, checkCommand } from '../../../core/facade.js';
+import type { ErrorCode, Tables, Transaction, Warn } from '../../../core/facade.js';
+import { DEVELOPMENT_WARN, internalsOf, REQUIRE_CONFIRMATION } from '../../../store/facade.js';
 import { ProblemError } from '../http/problems.js';
 import { EventLoader } from './event-loader.js';
 import type { Executed, Job, Work } from './executor.js';
-import { warnIfImpure } from './impure-commands.js';
 import { filterRefusal } from './result-filter.js';
 import type { NameFields } from './unique-fields.js';
 
-interface Committed {
-  readonly offset: number;
-  readonly result: CallResult;
-}
-
-export interface WritableStore {
+export interface WritableStore extends Pick<CallStore, 'transact'> {
   readonly lineage: string;
   /** Only stores on a shared log have it. */
   sync?(): Promise<void>;
   with(body: (tx: Transaction<Tables>) => number): { readonly result: number };
-  transact(body: (tx: Transaction<Tables>) => CallResult, options: { meta: Meta }): Committed | Promise<Committed>;
 }
-
-/** Failures of the store, not of the command. No outcome is stored, and the client sends the command again. */
-const STORE_FAILURES: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
-  'Aborted',
-  'Defect',
-  'HistoryFull',
-  'LogRefused',
-  'OutcomeUnknown',
-  'PendingFull',
-  'ProjectionStale',
-  'StoreClosed',
-]);
 
 /** The store's failures that need the operator. Callers get only the status 503. */
 const OUTAGES: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['HistoryFull', 'LogRefused', 'OutcomeUnknown']);
@@ -50,6 +24,7 @@ const OUTAGES: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['HistoryFull', 'LogR
 /** Runs each command as a transaction of a store. */
 export class StoreExecutor {
   readonly #store: WritableStore;
+  readonly #calls: CallStore;
   readonly #onError: (error: unknown) => void;
   readonly #nameFields: NameFields;
   readonly #loader: EventLoader;
@@ -58,6 +33,10 @@ export class StoreExecutor {
 
   constructor(store: WritableStore, onError: (error: unknown) => void, nameFields: NameFields) {
     this.#store = store;
+    this.#calls = {
+      transact: (body, options) => store.transact(body, options),
+      requireConfirmation: (body) => internalsOf(store)[REQUIRE_CONFIRMATION]?.(body) === true,
+    };
     this.#onError = onError;
     this.#nameFields = nameFields;
     this.#loader = new EventLoader(store, onError);
@@ -74,58 +53,44 @@ export class StoreExecutor {
     return this.#loader.execute(job.request, work, (withEvents) => this.#commit(job, withEvents));
   }
 
-  /** Runs a job in a transaction. @param record the job's command record, or a smaller one if that was too large */
-  async #commit(job: Job, work: Work, { record }: Pick<Job, 'record'> = job): Promise<Executed> {
-    const { call, filter, request } = job;
-    const { hasSynced } = request;
-    const progress: { tx?: Transaction<Tables>; thrown?: { readonly error: unknown } | undefined } = {};
-    const body = (tx: Transaction<Tables>): CallResult => {
-      progress.tx = tx;
-      progress.thrown = undefined;
-      try {
-        return runOnce(tx, call, () => (filter === undefined ? work.run(tx) : filter(work.run(tx), tx)));
-      } catch (error) {
-        progress.thrown = { error };
-        throw error;
-      }
-    };
-    const isConfirmed = internalsOf(this.#store)[REQUIRE_CONFIRMATION]?.(body) === true;
+  async #commit(job: Job, work: Work): Promise<Executed> {
     try {
-      const pending = this.#store.transact(body, { meta: metaOfJob(job, work, record) });
-      if (progress.thrown === undefined) {
-        const { offset, result } = await pending;
-        this.#isOutageReported = false;
-        return { result, position: { lineage: this.#store.lineage, offset }, isFiltered: result.kind !== 'repeated' };
-      }
-      // A durable store rejects only after its next sync. Recording the refusal now lets the next command share that.
-      (pending as Promise<unknown>).catch(() => undefined);
-      throw progress.thrown.error;
-    } catch (thrown) {
-      if (record !== undefined && progress.thrown === undefined && mayBeDueToMeta(thrown))
-        return await this.#commit(job, work, { record: smallerRecording(record) });
-      if (progress.tx === undefined || (thrown instanceof MemoirError && STORE_FAILURES.has(thrown.code))) {
-        this.#reportOutage(thrown);
-        throw thrown;
-      }
-      if (this.#store.sync !== undefined && !isConfirmed && !hasSynced && call.refusal === undefined) {
-        // Sync and retry: the error was not checked against the log, so the command may have read stale rows.
-        await this.#store.sync();
-        request.hasSynced = true;
-        request.context.check();
-        return await this.#commit(job, work);
-      }
-      const error = work.explain?.(thrown) ?? thrown;
-      if (!(error instanceof Rejection) && !isRefusedWrite(error)) this.#onError(error);
-      if (error instanceof MemoirError && error.reason === 'ReleaseTooOld') throw needsNewerRelease();
-      const refusal = refusalAfter(call, error);
-      if (refusal === undefined) throw outcomeNotStored();
-      const named = this.#nameFields(refusal, rejectionReason(error).violated, call.user);
-      const refused = job.record && { ...job.record, run: job.record.run ?? runOf(progress.tx) };
-      return await this.#commit(
-        { ...job, call: { ...call, refusal: filterRefusal(named, filter) }, record: refused },
-        work,
-      );
+      const { offset, result } = await executeCall(this.#calls, this.#executionOf(job, work));
+      this.#isOutageReported = false;
+      return { result, position: { lineage: this.#store.lineage, offset }, isFiltered: result.kind !== 'repeated' };
+    } catch (error) {
+      this.#reportOutage(error);
+      throw error;
     }
+  }
+
+  #executionOf({ command, call, record, filter, request }: Job, work: Work): Execution {
+    let { hasSynced } = request;
+    return {
+      name: command.name,
+      call,
+      record,
+      run: filter === undefined ? work.run : (tx) => filter(work.run(tx), tx),
+      acceptedMeta: work.acceptedMeta,
+      rejectedMeta: work.rejectedMeta,
+      sync: () => {
+        if (hasSynced) return undefined;
+        return this.#store.sync?.().then(() => {
+          hasSynced = true;
+          request.hasSynced = true;
+          request.context.check();
+        });
+      },
+      onFailure: (thrown) => {
+        const error = work.explain?.(thrown) ?? thrown;
+        if (!(error instanceof Rejection) && !isRefusedWrite(error)) this.#onError(error);
+        if (error instanceof MemoirError && error.reason === 'ReleaseTooOld') throw needsNewerRelease();
+        return error;
+      },
+      editRefusal: (refusal, error) =>
+        filterRefusal(this.#nameFields(refusal, rejectionReason(error).violated, call.user), filter),
+      notStored: outcomeNotStored,
+    };
   }
 
   /**
@@ -137,16 +102,6 @@ export class StoreExecutor {
     this.#isOutageReported = true;
     this.#onError(error);
   }
-}
-
-function metaOfJob({ command, call }: Job, work: Work, record: Job['record']): Meta {
-  const meta: Record<string, unknown> = metaOfCall(command.name, call);
-  if (record !== undefined) meta[RECORDING] = record;
-  return Object.assign(meta, call.refusal === undefined ? work.acceptedMeta : work.rejectedMeta);
-}
-
-function mayBeDueToMeta(error: unknown): boolean {
-  return error instanceof MemoirError && (error.code === 'BatchTooLarge' || error.code === 'MetaInvalid');
 }
 
 /** @param warn undefined in production */

@@ -1,5 +1,6 @@
-import { watchPurity, type Warn } from '../../../core/facade.js';
-import type { ServedCommand } from './served-command.js';
+import { watchPurity } from '../../platform/runtime/purity-guard.js';
+import type { Warn } from '../../platform/warnings.js';
+import type { AnyCommand } from './command-types.js';
 
 /** The replacement to suggest for each impure global. Others, such as timers, do not put values into rows. */
 const INSTEAD: Readonly<Record<string, string>> = {
@@ -20,7 +21,11 @@ export function watchValues<A>(handler: () => A, listener: (global: string) => v
 }
 
 /** Runs the handler of a command, and warns if it reads the clock or draws a random value. */
-export function warnIfImpure<A>(warn: Warn, { name, definition }: ServedCommand, handler: () => A): A {
+export function warnIfImpure<A>(
+  warn: Warn,
+  { name, definition }: { readonly name: string; readonly definition: AnyCommand },
+  handler: () => A,
+): A {
   if (definition.options.deterministic === false) return handler();
   return watchValues(handler, (global) =>
     warn(

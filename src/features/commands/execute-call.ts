@@ -1,0 +1,139 @@
+// Runs a call of a command as a transaction of a store, for `store.run` and for servers.
+//
+// - A failed handler is rolled back, and a second transaction records its refusal.
+// - A failure of the store is no outcome: it is thrown, and the caller can repeat the call.
+
+import type { Tables } from '../../codecs/definitions/table-types.js';
+import type { Meta } from '../../log/batch.js';
+import { RECORDING } from '../../log/batches/command-record.js';
+import { MemoirError, type ErrorCode } from '../../platform/errors.js';
+import type { Transaction } from '../../txn/transaction-types.js';
+import type { OldEvents } from '../events/old-events.js';
+import { smallerRecording } from '../recorded-commands/command-recorder.js';
+import { runOf } from '../recorded-commands/recording-feature.js';
+import type { StoredRecording } from '../recorded-commands/stored-record.js';
+import { isRemembered, metaOfCall, refusedCall, runOnce } from './run-once.js';
+import type { Call, CallResult, PlainCall } from './run-once.js';
+
+type Body = (tx: Transaction<Tables>) => CallResult;
+
+/** A call whose transaction has committed. */
+export interface Executed {
+  readonly offset: number;
+  readonly result: CallResult;
+}
+
+export interface CallStore {
+  transact(body: Body, options: { meta: Meta; evenEmpty: boolean }): Executed | Promise<Executed>;
+  /** Has a shared log confirm the errors of a body. Returns false if it cannot, because it has one writer. */
+  requireConfirmation(body: Body): boolean;
+}
+
+export interface Execution {
+  readonly name: string;
+  readonly call: Call | PlainCall;
+  /** Undefined if commands are not recorded. */
+  readonly record: StoredRecording | undefined;
+  readonly run: (tx: Transaction<Tables>) => unknown;
+  /** Added to the `meta` of the batch, depending on the outcome. With `rejectedMeta`, every failure is remembered. */
+  readonly acceptedMeta?: Meta | undefined;
+  readonly rejectedMeta?: Meta | undefined;
+  /** Catches up with a shared log. Returns undefined if there is none, or if that is done already. */
+  readonly sync: () => Promise<void> | undefined;
+  /** Gets each error of the command, and returns the one that becomes the outcome. */
+  readonly onFailure: (error: unknown) => unknown;
+  /** Edits a refusal before it is stored. */
+  readonly editRefusal?: (refused: NonNullable<Call['refusal']>, error: unknown) => Call['refusal'];
+  /** The error to throw if not even the smallest refusal can be stored. */
+  readonly notStored: (cause: unknown) => Error;
+}
+
+const STORE_FAILURES: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
+  'Aborted',
+  'Defect',
+  'HistoryFull',
+  'LogRefused',
+  'OutcomeUnknown',
+  'PendingFull',
+  'ProjectionStale',
+  'StoreClosed',
+]);
+
+/** @param record that of the execution, or a smaller one if that was too large */
+export async function executeCall(
+  store: CallStore,
+  execution: Execution,
+  { record }: Pick<Execution, 'record'> = execution,
+): Promise<Executed> {
+  const { call, run } = execution;
+  const progress: { tx?: Transaction<Tables>; thrown?: { readonly error: unknown } | undefined } = {};
+  const body: Body = (tx) => {
+    progress.tx = tx;
+    progress.thrown = undefined;
+    try {
+      return runOnce(tx, call, () => run(tx));
+    } catch (error) {
+      progress.thrown = { error };
+      throw error;
+    }
+  };
+  const isConfirmed = store.requireConfirmation(body);
+  try {
+    // A call that stores no outcome may write nothing, but its record needs a batch.
+    const evenEmpty = (record ?? execution.record) !== undefined && !isRemembered(call);
+    const pending = store.transact(body, { meta: metaOf(execution, record), evenEmpty });
+    if (progress.thrown === undefined) return await pending;
+    // A durable store rejects only after its next sync. Recording the refusal now lets the next command share that.
+    (pending as Promise<unknown>).catch(() => undefined);
+    throw progress.thrown.error;
+  } catch (thrown) {
+    if (record !== undefined && progress.thrown === undefined && mayBeDueToMeta(thrown))
+      return await executeCall(store, execution, { record: smallerRecording(record) });
+    if (progress.tx === undefined || (thrown instanceof MemoirError && STORE_FAILURES.has(thrown.code))) throw thrown;
+    const syncing = isConfirmed || call.refusal !== undefined ? undefined : execution.sync();
+    if (syncing === undefined) return await executeCall(store, afterFailure(execution, thrown, progress.tx));
+    // The error was not checked against the log, so the command may have read stale rows.
+    await syncing;
+    return await executeCall(store, execution);
+  }
+}
+
+/** The execution that records a failure. */
+function afterFailure(execution: Execution, thrown: unknown, tx: object): Execution {
+  const { record, editRefusal, rejectedMeta } = execution;
+  const error = execution.onFailure(thrown);
+  const refused = refusedCall(execution.call, error);
+  if (refused === undefined) throw execution.notStored(error);
+  const refusal = editRefusal?.(refused.refusal!, error) ?? refused.refusal;
+  const call = { ...refused, refusal, ...(rejectedMeta !== undefined && { isFinal: true }) };
+  return { ...execution, call, record: record && { ...record, run: record.run ?? runOf(tx) } };
+}
+
+function metaOf({ name, call, acceptedMeta, rejectedMeta }: Execution, record: Execution['record']): Meta {
+  const meta: Record<string, unknown> = metaOfCall(name, call);
+  if (record !== undefined) meta[RECORDING] = record;
+  return Object.assign(meta, call.refusal === undefined ? acceptedMeta : rejectedMeta);
+}
+
+function mayBeDueToMeta(error: unknown): boolean {
+  return error instanceof MemoirError && (error.code === 'BatchTooLarge' || error.code === 'MetaInvalid');
+}
+
+/**
+ * Runs a handler with the events that were loaded from a shared log.
+ *
+ * @param missing gets the streams that must be loaded first
+ * @throws `Aborted` if there are any, even if the handler has caught its error
+ */
+export function runWithEvents(tx: object, events: OldEvents, missing: Set<string>, run: () => unknown): unknown {
+  events.provide(tx, missing);
+  try {
+    const value = run();
+    // `runOnce` refuses an asynchronous handler, whatever it has read.
+    if (value instanceof Promise) missing.clear();
+    if (missing.size === 0) return value;
+  } catch (error) {
+    if (missing.size === 0) throw error;
+  }
+  throw new MemoirError('Aborted', 'the command needs events that are not in memory');
+}
