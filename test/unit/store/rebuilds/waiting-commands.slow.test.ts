@@ -27,6 +27,7 @@ const commands = {
   total: command(t.null, (tx) => (reads++, centsIn(tx)), { allow: true }),
   size: command(t.null, (tx) => tx.spent.size, { allow: true }),
 };
+type Run = (name: keyof typeof commands, input: unknown, options?: object) => Promise<{ value: unknown }>;
 const user = { id: 'ada' };
 
 const folder = (): LogPlan => fileLog({ dir: testFolder(), fsync: 'never', host: { disk: fastDisk } });
@@ -42,6 +43,7 @@ async function building(log: LogPlan) {
     openStore({
       tables: { orders, ...sessionTables() },
       projections: [projection] as unknown as [],
+      commands: commands as never,
       log,
       retain: 'all',
       rebuild: 'online',
@@ -67,7 +69,8 @@ async function building(log: LogPlan) {
     isBroken = true;
     release();
   };
-  return { store, handler, release, fail };
+  const { run } = store as unknown as { run: Run };
+  return { store, run: run.bind(store), handler, release, fail };
 }
 
 const whenWaiting = () => expect.poll(() => reads, { timeout: 10_000 }).toBeGreaterThan(0);
@@ -77,6 +80,15 @@ describe.each([
   ['a shared log with one writer', () => shared('one')],
   ['a shared log with many writers', () => shared('many')],
 ])('during an online rebuild on %s', (_, newLog) => {
+  it('store.run waits for the swap, with its later calls, while transactions go on', async () => {
+    const { store, run, release } = await building(newLog());
+    await run('order', 1);
+    const calls = [run('total', null), run('size', null, { id: 'a' }), run('order', 50), run('total', null)];
+    await store.transact((tx) => tx.orders.insert({ id: tx.nextId('orders'), buyer: 'ada', cents: 1 }));
+    release();
+    expect((await Promise.all(calls)).map(({ value }) => value)).toEqual([64, 1, undefined, 164]);
+  });
+
   it('handler.run waits for the swap, with the later commands of its user only', async () => {
     const { handler, release } = await building(newLog());
     const calls = [
@@ -105,6 +117,24 @@ describe.each([
 });
 
 describe('a command that waits for a rebuild', () => {
+  it('fails without a Rejection after its timeout, also behind another one, and leaves its id unused', async () => {
+    const { run, release } = await building(folder());
+    const calls = [run('total', null, { id: 'a', timeoutMs: 300 }), run('order', 50, { id: 'b', timeoutMs: 100 })];
+    const errors = await Promise.all(calls.map(rejectionOf));
+    expect(errors).toMatchObject([{ code: 'ProjectionStale', projection: 'spent' }, { code: 'ProjectionStale' }]);
+    expect(errors.some((error) => error instanceof Rejection)).toBe(false);
+    const retries = [run('total', null, { id: 'a' }), run('order', 1, { id: 'b' }), run('total', null)];
+    release();
+    expect((await Promise.all(retries)).map(({ value }) => value)).toEqual([60, undefined, 62]);
+  });
+
+  it('ends when its store closes', async () => {
+    const { store, run } = await building(folder());
+    const errors = Promise.all([run('total', null), run('order', 1)].map(rejectionOf));
+    await store.close();
+    expect(await errors).toMatchObject([{ code: 'StoreClosed' }, { code: 'StoreClosed' }]);
+  });
+
   it('gets 503 after its timeout, and leaves its id unused', async () => {
     const { handler, release } = await building(folder());
     const body = JSON.stringify({ id: 'a', name: 'total', input: null });
