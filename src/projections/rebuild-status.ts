@@ -8,7 +8,7 @@ import { deferred } from '../platform/async/promises.js';
 import { messageOf } from '../platform/error-message.js';
 import { MemoirError } from '../platform/errors.js';
 import { errorWithHint } from '../platform/hints.js';
-import { withReaders } from './building/projection-versions.js';
+import { rebuiltBy, withReaders } from './building/projection-versions.js';
 import type { ProjectionDefinition } from './definition/projection.js';
 import { HeldCalls } from './held-calls.js';
 import type { ProjectionPast } from './past/projection-past.js';
@@ -49,6 +49,8 @@ export class RebuildStatus implements Listener {
   readonly #deferred = new Set<string>();
   readonly #failures = new Map<string, Failure>();
   readonly #waiters = new Set<() => void>();
+  /** The projections that another release has rebuilt its own way. Nobody waits for them: that release has them. */
+  readonly #replaced = new Set<string>();
   /** On a node: by projection, why the leader cannot build it. */
   #leaderFailures: ReadonlyMap<string, string> = new Map();
   /** For a background projection: the status of the store that it follows. */
@@ -61,7 +63,10 @@ export class RebuildStatus implements Listener {
   }
 
   defer(projections: readonly ProjectionDefinition[]): void {
-    for (const one of projections) this.#deferred.add(one.name);
+    for (const { name } of projections) {
+      this.#deferred.add(name);
+      this.#replaced.delete(name);
+    }
     this.#update();
   }
 
@@ -103,7 +108,7 @@ export class RebuildStatus implements Listener {
     const { settings, log } = this.#parts;
     const count = (this.#failures.get(projection)?.count ?? 0) + 1;
     this.#failures.set(projection, { cause, at: settings.clock(), count, history: log.stamp() });
-    if (count === 1) this.#onFailure();
+    if (count === 1) this.#endWaits();
     return this.#errorOf(projection, cause);
   }
 
@@ -111,15 +116,15 @@ export class RebuildStatus implements Listener {
   setLeaderFailures(problems: ReadonlyMap<string, string>): void {
     const isNew = [...problems.keys()].some((name) => !this.#leaderFailures.has(name));
     this.#leaderFailures = problems;
-    if (isNew) this.#onFailure();
+    if (isNew) this.#endWaits();
   }
 
-  /** Ends the waits for a failed build. Live queries notice the failure when they run again. */
-  #onFailure(): void {
+  /** Ends the waits for a projection that has failed or was replaced. Live queries notice that when they run again. */
+  #endWaits(): void {
     const { feed, liveQueries } = this.#parts;
     this.#update();
     if (!feed.closed) feed.after(() => detached(() => liveQueries.reset()));
-    for (const follower of this.#followers) follower.#onFailure();
+    for (const follower of this.#followers) follower.#endWaits();
   }
 
   /** Lets the live queries of a background projection wait for the projections of its store. */
@@ -128,11 +133,21 @@ export class RebuildStatus implements Listener {
     source.#followers.add(this);
   }
 
-  /** The projections whose tables throw `ProjectionStale` until a rebuild, in reads or in transactions. */
+  /** The projections whose tables throw `ProjectionStale` until a rebuild for this release. */
   get stale(): readonly string[] {
-    const { projectionPast, log } = this.#parts;
     // A transaction sees the pending batches, which can open a range after the head.
-    return [...projectionPast.stale.at(log.head), ...projectionPast.stale.at(Infinity)];
+    return [...this.#awaitedAt(this.#parts.log.head), ...this.#awaitedAt(Infinity)];
+  }
+
+  #awaitedAt(offset: number): readonly string[] {
+    const stale = this.#parts.projectionPast.stale.at(offset);
+    return stale.filter((name) => ![...this.#replaced].some((replaced) => this.#dependsOn(name, replaced)));
+  }
+
+  /** True if a projection is the other one, or reads it, directly or not. */
+  #dependsOn(projection: string, other: string): boolean {
+    const readers = withReaders(this.#parts.projector!.definitions, ({ name }) => name === other);
+    return readers.some(({ name }) => name === projection);
   }
 
   get hasStale(): boolean {
@@ -144,13 +159,10 @@ export class RebuildStatus implements Listener {
     if (this.#source !== undefined) return this.#source.isAwaited(projection, offset);
     const { stale } = this;
     // A background projection can still be before the swap.
-    if (!stale.includes(projection)) return this.#parts.projectionPast.stale.at(offset).includes(projection);
+    if (!stale.includes(projection)) return this.#awaitedAt(offset).includes(projection);
     const own = [...this.#failures].map(([name, failure]) => [name, causeOf(failure)] as const);
-    for (const [failed, cause] of [...own, ...this.#leaderFailures]) {
-      const affected = withReaders(this.#parts.projector!.definitions, ({ name }) => name === failed);
-      if (stale.includes(failed) && affected.some(({ name }) => name === projection))
-        throw this.#errorOf(failed, cause);
-    }
+    for (const [failed, cause] of [...own, ...this.#leaderFailures])
+      if (stale.includes(failed) && this.#dependsOn(projection, failed)) throw this.#errorOf(failed, cause);
     return true;
   }
 
@@ -209,8 +221,13 @@ export class RebuildStatus implements Listener {
   }
 
   /** Only a batch that records a version can end a rebuild. */
-  deliver({ offset, sequences }: AnyBatch): void {
-    if (sequences !== undefined) this.#update(offset);
+  deliver(batch: AnyBatch): void {
+    if (batch.sequences === undefined) return;
+    this.#update(batch.offset);
+    const name = rebuiltBy(batch);
+    if (name === undefined || this.isDeferred(name) || !this.#awaitedAt(batch.offset).includes(name)) return;
+    this.#replaced.add(name);
+    this.#endWaits();
   }
 
   reset(): void {
@@ -245,7 +262,7 @@ export class RebuildStatus implements Listener {
   /** Forgets the projections that are built at an offset, and lets the waiters check again. */
   #update(offset = this.#parts.log.head): void {
     const pending = this.#pendingAt(offset);
-    for (const byName of [this.#deferred, this.#failures])
+    for (const byName of [this.#deferred, this.#failures, this.#replaced])
       for (const name of byName.keys()) if (!pending.includes(name)) byName.delete(name);
     for (const wake of this.#waiters) wake();
   }

@@ -218,7 +218,8 @@ export interface RunMethod<C> {
    * asynchronous in memory too, like `run` of a node.
    *
    * @throws (rejects) the `Rejection` of the command, or one with the code of the error that it has thrown;
-   *   `RowInvalid` for an invalid input; `LogRefused` if the command was not run; `OutcomeUnknown` if it may have been
+   *   `RowInvalid` for an invalid input; `LogRefused` if the command was not run; `OutcomeUnknown` if it may have been;
+   *   `ProjectionStale` if it was not run, because a rebuild has failed or has outlasted the timeout
    *
    * @example
    * ```ts
