@@ -1,6 +1,5 @@
 // Every release builds its projections after it has opened. One step also writes, and reopens, during such a build.
 import { count, groupBy } from '../../../src/entries/folds.js';
-import type { Tables, View } from '../../../src/entries/index.js';
 import { feature } from '../harness/feature.js';
 import { ON_A_LOG } from '../harness/kinds.js';
 import { expectMatch } from '../harness/match.js';
@@ -16,8 +15,10 @@ export const onlineRebuilds = feature({
     let waitsAtOpening = true;
     const measure = (): string => (release % 2 === 0 ? 'even' : 'odd');
 
-    const countIn = (db: View<Tables>): number =>
-      [...db['census']!.scan()].reduce((sum, row) => sum + Number(row[measure()]), 0);
+    const countIn = (db: object): number => {
+      const { census } = db as { census: { scan(): Iterable<Record<string, unknown>> } };
+      return [...census.scan()].reduce((sum, row) => sum + Number(row[measure()]), 0);
+    };
 
     async function waitForBuilds(): Promise<void> {
       const isBuilding = world.writer.stats().rebuilds !== undefined;

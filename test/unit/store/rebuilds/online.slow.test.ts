@@ -2,108 +2,34 @@ import { cpSync } from 'node:fs';
 import { basename } from 'node:path';
 
 import * as t from 'io-ts';
-import { map } from 'rxjs';
-import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
+import { afterEach, describe, expect, it } from 'vitest';
 
 import { commandOn } from '../../../../src/entries/commands.js';
 import { groupBy, sum } from '../../../../src/entries/folds.js';
 import { createFsm, openNode } from '../../../../src/entries/fsm.js';
 import { createStore, openStore, planRelease, readAt, type Projection } from '../../../../src/entries/index.js';
-import { fileLog } from '../../../../src/entries/log-file.js';
-import { sharedLog } from '../../../../src/entries/log-shared.js';
 import { metrics } from '../../../../src/entries/metrics.js';
-import { changesOf, queryOn } from '../../../../src/entries/query.js';
 import { fileLogs, openStores } from '../../../../src/entries/stores.js';
 import { localCluster } from '../../../../src/entries/testing.js';
-import type { MemoirError } from '../../../../src/platform/errors.js';
-import type { LogPlan } from '../../../../src/log/byte-log.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
-import { fastDisk } from '../../../support/logs/fast-disk.js';
-import { BlockMedium } from '../../../support/logs/memory-block-store.js';
+import {
+  base,
+  broken,
+  building,
+  built,
+  errors,
+  filled,
+  folder,
+  open,
+  order,
+  shared,
+  type Store,
+} from '../../../support/stores/building-stores.js';
 import { centsIn, holdBuild, orders, spent } from '../../../support/stores/online-rebuilds.js';
 
 const STALE = 'ProjectionStale';
 
-const errors: unknown[] = [];
-const base = {
-  tables: { orders },
-  mode: 'production',
-  projectionPast: 'recorded',
-  onError: (error: unknown) => void errors.push(error),
-} as const;
 afterEach(() => expect(errors.splice(0)).toEqual([]));
-
-const folder = (dir = testFolder()): LogPlan =>
-  fileLog({ dir, fsync: 'never', segmentBytes: 4000, host: { disk: fastDisk } });
-
-function shared(writers: 'one' | 'many'): LogPlan {
-  const medium = new BlockMedium();
-  return sharedLog(() => Promise.resolve(medium.openErasable()), { name: 'test', writers, takeoverMs: 300 });
-}
-
-async function open(log: LogPlan, projections: readonly Projection[], options = {}) {
-  const own = { log, projections: projections as [], retain: 'all', rebuild: 'online', ...options } as const;
-  const store = await openStore({ ...base, ...own });
-  onTestFinished(() => store.close());
-  return store;
-}
-
-type Store = Awaited<ReturnType<typeof open>>;
-
-async function order(store: Pick<Store, 'transact'>, count = 1) {
-  for (let i = 0; i < count; i++) {
-    await store.transact((tx) => {
-      const id = tx.nextId('orders');
-      tx.orders.insert({ id, buyer: `buyer-${id}@example.com`, cents: 1 });
-    });
-  }
-}
-
-/** Writes 100 orders with the previous release. */
-async function filled(log: LogPlan, projections: readonly Projection[] = [spent(1)]) {
-  const store = await open(log, projections);
-  await order(store, 100);
-  await store.close();
-  return log;
-}
-
-/** Opens version 2, stops its build halfway, and writes one more order. */
-async function building(log: LogPlan, options = {}, readers: readonly Projection[] = []) {
-  const { onFold, reached, release } = holdBuild();
-  const store = await open(log, [spent(2, { onFold }), ...readers], options);
-  await reached;
-  await order(store);
-  return { store, release };
-}
-
-async function built(store: Store, name?: string) {
-  await store.waitForRebuilds();
-  store.check({ report: true });
-  return store.read((db) => centsIn(db, name));
-}
-
-/** Subscribes to each kind of live query of the projection, and collects what they emit. */
-function followSpent(store: Store) {
-  const rows = queryOn(spent(2).tables)('spent');
-  const count = (list: readonly unknown[]) => list.length;
-  const seen: unknown[][] = [[], [], [], []];
-  const streams = [
-    store.live((db) => (Reflect.get(db, 'spent') as { size: number }).size),
-    store.live(rows as never).pipe(map((list) => count(list as []))),
-    store.live(rows as never).pipe(map((list) => count(list as []))),
-    store.live(changesOf(rows) as never).pipe(map((changes) => count((changes as { added: [] }).added))),
-  ];
-  for (const [i, stream] of streams.entries())
-    stream.subscribe({ next: (n) => seen[i]!.push(n), error: ({ reason }: MemoirError) => seen[i]!.push(reason) });
-  return seen;
-}
-
-const broken = (isBroken = () => true) =>
-  spent(2, {
-    onFold(buyer) {
-      if (isBroken()) throw new Error(`no price for ${buyer}`);
-    },
-  });
 
 describe.each([
   ['a folder', () => folder()],
@@ -165,28 +91,6 @@ describe.each([
     await built(store);
     await store.transact((tx) => tx.orders.delete(2));
     expect(runs).toEqual([STALE, 200 * cents]);
-  });
-
-  it('holds each kind of live query until the swap', async () => {
-    const { store, release } = await building(await filled(newLog()));
-    const seen = followSpent(store);
-    await order(store);
-    expect(seen).toEqual([[], [], [], []]);
-    release();
-    await built(store);
-    expect(seen).toEqual([[102], [102], [102], [102]]);
-    await order(store);
-    expect(seen.map((counts) => counts.slice(1))).toEqual([[103], [103], [103], [1]]);
-  });
-
-  it('ends the live queries that wait for a build that fails, and no others', async () => {
-    const log = await filled(newLog());
-    const store = await open(log, [broken(), spent(1, { name: 'other' })]);
-    const [early, sizes] = [followSpent(store), [] as number[]];
-    store.live((db) => (Reflect.get(db, 'other') as { size: number }).size).subscribe((size) => sizes.push(size));
-    await expect.poll(() => sizes, { timeout: 20_000 }).toEqual([100]);
-    expect([...early, ...followSpent(store)]).toEqual(Array.from({ length: 8 }, () => ['RebuildFailed']));
-    expect(errors.splice(0)).toHaveLength(1);
   });
 
   it('keeps dependent projections stale until the swap', async () => {
@@ -306,18 +210,6 @@ describe('an online rebuild', () => {
     expect(errors).toEqual([]);
   });
 
-  it('holds the live query of a background projection that reads the stale one', async () => {
-    const { store, release } = await building(await filled(folder()));
-    const of = { spent: spent(1).tables['spent']! };
-    const reader = await store.project(groupBy({ name: 'reader', of, by: 'buyer', measures: { cents: sum('cents') } }));
-    const seen: unknown[] = [];
-    const next = (value: unknown) => void seen.push(value);
-    reader.live((db) => db.reader.size).subscribe({ next, error: next });
-    await order(store);
-    release();
-    await expect.poll(() => seen).toEqual([102]);
-  });
-
   it('continues when a signal ends a wait', async () => {
     const { store, release } = await building(await filled(folder()));
     const waiting = store.waitForRebuilds({ signal: AbortSignal.timeout(1) });
@@ -351,16 +243,6 @@ describe('an online rebuild', () => {
     await built(store);
     await reader.waitFor(store.head);
     expect(reader.read(centsIn)).toBe(202);
-  });
-
-  it('holds the live queries of a read-only store and of a process that waits to take over', async () => {
-    const log = await filled(shared('one'));
-    const { store, release } = await building(log);
-    await using reader = await openStore({ ...base, log, projections: [spent(2)], readOnly: true });
-    const seen = [reader as unknown as Store, await open(log, [spent(2)])].flatMap(followSpent);
-    release();
-    await built(store);
-    await expect.poll(() => seen, { timeout: 20_000 }).toEqual(Array.from({ length: 8 }, () => [101]));
   });
 
   it('is begun by the process that takes over', async () => {

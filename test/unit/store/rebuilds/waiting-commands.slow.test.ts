@@ -3,17 +3,13 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { connect } from '../../../../src/entries/client.js';
 import { commandOn, Rejection } from '../../../../src/entries/commands.js';
-import { openStore, type Projection } from '../../../../src/entries/index.js';
-import { fileLog } from '../../../../src/entries/log-file.js';
-import { sharedLog } from '../../../../src/entries/log-shared.js';
+import { openStore, type DurableStore } from '../../../../src/entries/index.js';
 import { queryOn } from '../../../../src/entries/query.js';
 import { serve, sessionTables } from '../../../../src/entries/server.js';
 import type { LogPlan } from '../../../../src/log/byte-log.js';
 import { rejectionOf } from '../../../support/assertions/thrown-errors.js';
-import { testFolder } from '../../../support/folders/temporary-folders.js';
-import { fastDisk } from '../../../support/logs/fast-disk.js';
-import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { watch } from '../../../support/servers/synced-desk.js';
+import { folder, shared } from '../../../support/stores/building-stores.js';
 import { centsIn, holdBuild, orders, spent } from '../../../support/stores/online-rebuilds.js';
 
 const tables = { orders, spent: spent(1).tables['spent']! };
@@ -30,19 +26,12 @@ const commands = {
 type Run = (name: keyof typeof commands, input: unknown, options?: object) => Promise<{ value: unknown }>;
 const user = { id: 'ada' };
 
-const folder = (): LogPlan => fileLog({ dir: testFolder(), fsync: 'never', host: { disk: fastDisk } });
-
-function shared(writers: 'one' | 'many'): LogPlan {
-  const medium = new BlockMedium();
-  return sharedLog(() => Promise.resolve(medium.openErasable()), { name: 'test', writers, takeoverMs: 300 });
-}
-
 /** A served store that has stopped halfway through a build, whose total will be 60. */
 async function building(log: LogPlan) {
-  const open = (projection: Projection) =>
+  const open = (projection: ReturnType<typeof spent>) =>
     openStore({
       tables: { orders, ...sessionTables() },
-      projections: [projection] as unknown as [],
+      projections: [projection],
       commands: commands as never,
       log,
       retain: 'all',
@@ -61,7 +50,11 @@ async function building(log: LogPlan) {
   };
   const store = await open(spent(2, { onFold: fold }));
   const access = { orders: { read: true }, spent: { read: true } } as const;
-  const handler = serve(store as never, { commands, access, authenticate: () => ({ user }) });
+  const handler = serve(store as unknown as DurableStore<typeof tables>, {
+    commands,
+    access,
+    authenticate: () => ({ user }),
+  });
   onTestFinished(() => Promise.resolve(handler.close()).then(() => store.close()));
   await reached;
   reads = 0;
@@ -76,7 +69,7 @@ async function building(log: LogPlan) {
 const whenWaiting = () => expect.poll(() => reads, { timeout: 10_000 }).toBeGreaterThan(0);
 
 describe.each([
-  ['a folder', folder],
+  ['a folder', () => folder()],
   ['a shared log with one writer', () => shared('one')],
   ['a shared log with many writers', () => shared('many')],
 ])('during an online rebuild on %s', (_, newLog) => {
