@@ -42,6 +42,7 @@ import { replays } from './features/replays.js';
 import { restore } from './features/restore.js';
 import { retention } from './features/retention.js';
 import { rows } from './features/rows.js';
+import { runCommands } from './features/run-commands.js';
 import { servedCommands } from './features/served-commands.js';
 import { standardSchemas } from './features/standard-schemas.js';
 import { standby } from './features/standby.js';
@@ -85,6 +86,7 @@ export const features = [
   syncedClients,
   servedCommands,
   recordedCommands,
+  runCommands,
   consumers,
   namedConsumers,
   subscriptions,

@@ -72,13 +72,23 @@ export const servedCommands = feature({
       ),
     };
 
+    const isRecording = (): boolean =>
+      world.features.has('recorded commands') || (world.is(SHARED) && world.features.has('replays'));
+
     function handlerOf(store: Store): ServedHandler<User, typeof commands> {
       const { served, ...options } = world.deployment.served(store);
       const limits = { outcomeBytesPerUser: limit, requestsPerSecond: Infinity };
       const authenticate = ({ headers }: Request) => ({ user: { id: headers.get('user') } });
       const onError = (error: unknown): unknown => errors.push(error);
-      const record = world.features.has('recorded commands') || (world.is(SHARED) && world.features.has('replays'));
-      const all = { ...options, commands, record, limits, retention: { idMs: ID_MS }, authenticate, onError };
+      const all = {
+        ...options,
+        commands,
+        record: isRecording(),
+        limits,
+        retention: { idMs: ID_MS },
+        authenticate,
+        onError,
+      };
       if (!handlers.has(store)) handlers.set(store, serve(served as never, all as never));
       return handlers.get(store)!;
     }
@@ -205,9 +215,18 @@ export const servedCommands = feature({
       const { offset } = outcome.position;
       if (code === undefined)
         return transactions.expectCommit({ value: { offset, result: results.get(input) } }, { ...prediction, body });
-      transactions.adoptUpTo(offset - 1);
+      const isStored = isRemembered(identity, code);
+      const hasBatch = isStored || world.kind === 'state machine' || isRecording();
+      transactions.adoptUpTo(hasBatch ? offset - 1 : offset);
       transactions.expectCommit({ code, message: '' }, { ...prediction, body });
-      transactions.expectCommit({ value: { offset } }, { ...prediction, body: () => undefined });
+      const refusal = { ...prediction, outcome: isStored ? prediction.outcome : undefined, body: () => undefined };
+      if (hasBatch) transactions.expectCommit({ value: { offset } }, refusal);
+    }
+
+    /** An id remembers Rejections and refused writes. A `RowInvalid` is one only if it comes from a reference. */
+    function isRemembered({ user, id }: Identity, code: string): boolean {
+      if (id === undefined || ['Planned', 'Conflict', 'RowNotFound', 'UniqueViolation'].includes(code)) return true;
+      return code === 'RowInvalid' && world.writer.read((view) => view['memoir.commandIds']!.has([user, id] as never));
     }
 
     /** Numbers new commands of a queue, beginning after the sequence `last`. */

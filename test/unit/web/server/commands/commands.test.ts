@@ -55,7 +55,8 @@ describe('a command with an id', () => {
     await post({ commands: [open('a'), add(5)].map((one, i) => ({ id: `${i}`, ...one })) });
     now += DAY;
     expect((await post({ id: '1', ...add(5), age: DAY })).body.reason).toBe('CommandExpired');
-    expect([store.now().accounts.get('a')?.balance, store.now()['memoir.commandIds'].size]).toEqual([5, 1]);
+    store.transact((tx) => tx.accounts.update('a', { owner: 'bob' })); // deletes the expired ids
+    expect([store.now().accounts.get('a')?.balance, store.now()['memoir.commandIds'].size]).toEqual([5, 0]);
   });
 
   it('carries dates, bigints, bytes and odd numbers both ways, also when it is repeated', async () => {

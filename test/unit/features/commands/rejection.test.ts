@@ -1,10 +1,10 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { Rejection } from '../../../src/entries/commands.js';
-import { createFsm } from '../../../src/entries/fsm.js';
-import { MemoirError } from '../../../src/entries/index.js';
-import { command, tables } from '../../support/state-machines/row-machine.js';
+import { Rejection } from '../../../../src/entries/commands.js';
+import { createFsm } from '../../../../src/entries/fsm.js';
+import { MemoirError } from '../../../../src/entries/index.js';
+import { command, tables } from '../../../support/state-machines/row-machine.js';
 
 /** A machine whose command `fail` writes a row and then throws a value. */
 const throwing = (mode: 'development' | 'production', thrown: () => unknown) =>
