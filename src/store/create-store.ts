@@ -2,7 +2,7 @@ import type { Events, NoEvents } from '../codecs/definitions/event-types.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
 import { limitHistory } from '../core/history-limit.js';
 import { refuseLog, withWholeLog } from '../core/store-settings.js';
-import type { Commands } from '../features/commands/command-types.js';
+import type { CheckedCommands, UncheckedCommands } from '../features/commands/command-types.js';
 import type { Projection, TablesOf } from '../projections/definition/projection-types.js';
 import { MemoryWriter } from './writers/memory-writer.js';
 import { memoryStore } from './compose-store.js';
@@ -43,9 +43,12 @@ export function createStore<
   const S extends Tables = NoTables,
   E extends Events = NoEvents,
   const P extends readonly Projection[] = readonly [],
-  C extends Commands<S & TablesOf<P>, E> = NoCommands,
+  C extends UncheckedCommands = NoCommands,
 >(
-  options: OptionalTables<StoreOptions<S, E>, S> & { readonly projections?: P; readonly commands?: C },
+  options: OptionalTables<StoreOptions<S, E>, S> & {
+    readonly projections?: P;
+    readonly commands?: CheckedCommands<C, S & TablesOf<P>, E>;
+  },
 ): WithCommands<Store<S & TablesOf<P>, E>, S & TablesOf<P>, E, C> {
   refuseLog(options);
   const resolved = resolveStoreOptions(options);

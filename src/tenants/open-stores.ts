@@ -1,6 +1,6 @@
 import type { Events, NoEvents } from '../codecs/definitions/event-types.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
-import type { Commands } from '../features/commands/command-types.js';
+import type { CheckedCommands, UncheckedCommands } from '../features/commands/command-types.js';
 import type { Projection, TablesOf } from '../projections/definition/projection-types.js';
 import type { FollowingStore } from '../store/types/following-store.js';
 import type { NoTables, OptionalTables } from '../store/types/options.js';
@@ -81,9 +81,12 @@ export function openStores<
   E extends Events = NoEvents,
   const P extends readonly Projection[] = readonly [],
   IsShared extends boolean = boolean,
-  C extends Commands<S & TablesOf<P>, E> = NoCommands,
+  C extends UncheckedCommands = NoCommands,
 >(
-  options: OptionalTables<StoresOptions<S, E, IsShared>, S> & { readonly projections?: P; readonly commands?: C },
+  options: OptionalTables<StoresOptions<S, E, IsShared>, S> & {
+    readonly projections?: P;
+    readonly commands?: CheckedCommands<C, S & TablesOf<P>, E>;
+  },
 ): Promise<
   Stores<
     WithCommands<

@@ -176,6 +176,13 @@ export type Commands<S extends Tables, E extends EventSchemas = NoEvents> = Read
   Record<string, Command<S, never, unknown, E>>
 >;
 
+/** Commands of any tables and events. */
+export type UncheckedCommands = Readonly<Record<string, { readonly handler: (...args: never) => unknown }>>;
+
+/** The commands `C`, which must fit the tables and events of their store, as far as their types are known. */
+export type CheckedCommands<C, S extends Tables, E extends EventSchemas> = C &
+  NoInfer<[UncheckedCommands] extends [C] ? unknown : Commands<S, E>>;
+
 /** The type of the input that a caller passes to the command `C`. */
 export type InputOf<C> = C extends { readonly schema: infer Z }
   ? WrittenOf<Z>

@@ -5,7 +5,7 @@ import type { Warn } from '../../platform/warnings.js';
 import { createRecorders } from '../recorded-commands/create-recorders.js';
 import { CallRecorder } from './call-recorder.js';
 import { CommandInputCoder, type InputEncoding } from './command-input.js';
-import type { AnyCommand, Command, RecordingOptions } from './command-types.js';
+import type { AnyCommand, RecordingOptions, UncheckedCommands } from './command-types.js';
 
 export interface CommandSettings {
   /** The commands of the program by name. In a state machine, `setCommands` can replace the entries of both maps. */
@@ -25,8 +25,7 @@ interface OtherSettings extends InputEncoding {
 /** The options that a store shares with a node. */
 export interface CommandStoreOptions {
   /** The commands by name, defined with `commandOn` of `memoir/commands`. `run` runs them. Default: none. */
-  // oxlint-disable-next-line typescript/no-explicit-any -- `createStore` and `openStore` check the tables and events
-  readonly commands?: Readonly<Record<string, Command<any, never, unknown, any>>>;
+  readonly commands?: UncheckedCommands;
   /** Stores the name and input of each command of `run` in its batch, for audits and `replay`. Default: false. */
   readonly record?: boolean | RecordingOptions;
 }

@@ -47,8 +47,6 @@ export function runtimeUntil(ended: Abort, runtime: Runtime): Runtime {
   return { ...runtime, after };
 }
 
-export { TIMEOUT_MS };
-
 /** The default time limit of calls that read or write the whole state, in ms. */
 export const LONG_TIMEOUT_MS = 60_000;
 

@@ -2,7 +2,7 @@ import type { ConsumeMethod, NamedConsumerMethods } from '../../features/consume
 import type { IndexesOf, IndexSpec, RowOf, Table, Tables } from '../../codecs/definitions/table-types.js';
 import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
 import type { Block, Policy } from '../../features/consumers/backpressure.js';
-import type { Commands, RunMethod } from '../../features/commands/command-types.js';
+import type { CheckedCommands, RunMethod, UncheckedCommands } from '../../features/commands/command-types.js';
 import type { Position } from '../../log/position.js';
 import type { VerifiedSnapshot } from '../../features/snapshots/verified-snapshot.js';
 import type { View } from '../../engine/views/view-types.js';
@@ -197,10 +197,13 @@ export interface ForkMethod<S extends Tables, E extends Events = NoEvents> {
     const T extends Tables,
     F extends Events = NoEvents,
     const P extends readonly Projection[] = readonly [],
-    C extends Commands<T & TablesOf<P>, F> = NoCommands,
+    C extends UncheckedCommands = NoCommands,
   >(
     options: ForkOptions &
-      Omit<StoreOptions<T, F>, 'snapshot' | 'lineage' | 'clock'> & { readonly projections?: P; readonly commands?: C },
+      Omit<StoreOptions<T, F>, 'snapshot' | 'lineage' | 'clock'> & {
+        readonly projections?: P;
+        readonly commands?: CheckedCommands<C, T & TablesOf<P>, F>;
+      },
   ): Promise<WithCommands<Fork<T & TablesOf<P>, F>, T & TablesOf<P>, F, C>>;
   /**
    * Creates an independent in-memory store that starts from a retained state of this one. Close the fork when you are
@@ -295,7 +298,7 @@ interface SchemaMethods<S extends Tables, E extends Events, K extends keyof Stor
 export type NoCommands = Readonly<Record<never, never>>;
 
 /** The store `T`, with `run` if it has commands. A fork without definitions of its own has them too. */
-export type WithCommands<T, S extends Tables, E extends Events, C> = [keyof C] extends [never]
+export type WithCommands<T, S extends Tables, E extends Events, C> = [UncheckedCommands] extends [C]
   ? T
   : CommandMethods<S, E, C> & T;
 

@@ -15,6 +15,7 @@ const TABLES: Readonly<Record<string, readonly Declared[]>> = {
     ['core/store-options.ts', 'CoreOptions'],
     ['txn/writes/write-context.ts', 'Limits'],
     ['features/timers/timer-types.ts', 'TimerOptions'],
+    ['features/commands/commands-feature.ts', 'CommandStoreOptions'],
     ['store/types/options.ts', 'StoreOptions'],
     ['engine/history/retention.ts', 'HistoryOptions', 'history'],
     ['codecs/definitions/table-types.ts', 'Quota', 'limits'],
@@ -41,7 +42,7 @@ const TABLES: Readonly<Record<string, readonly Declared[]>> = {
   serve: [
     ['web/server/access/access-options.ts', 'AccessOptions'],
     ['web/server/options.ts', 'ServeOptions'],
-    ['commands/command-types.ts', 'RecordingOptions', 'record'],
+    ['features/commands/command-types.ts', 'RecordingOptions', 'record'],
     ['web/server/options.ts', 'CommandRetention', 'retention'],
   ],
   'Serving many stores or a node': [

@@ -78,7 +78,7 @@ export class StoreExecutor {
         return this.#store.sync?.().then(() => {
           hasSynced = true;
           request.hasSynced = true;
-          request.context.check();
+          return request.context.check();
         });
       },
       onFailure: (thrown) => {

@@ -214,7 +214,7 @@ describe('on a shared log', () => {
     await using store = await openStore({
       ...definitions,
       retain: 'all',
-      log: sharedLog(async () => blocks, { name: 'test' }),
+      log: sharedLog(() => Promise.resolve(blocks), { name: 'test' }),
     });
     const append = blocks.append.bind(blocks);
     let resume!: () => void;

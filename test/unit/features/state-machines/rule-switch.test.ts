@@ -12,7 +12,7 @@ const commands = { put: commandOn(tables)(z.string(), (tx, id) => void tx.rows.p
 
 it('names `previous` when it refuses an option of 0.12', () => {
   const options = { tables, commands, freezeRows: true };
-  expect(() => createFsm(options)).toThrow('unknown option: use commands, previous,');
+  expect(() => createFsm(options)).toThrow('unknown option: use previous, onInvalid,');
 });
 
 it('reads the rules of a snapshot in JSON on a machine with another codec', async () => {
