@@ -3,10 +3,12 @@ import type { AnyBatch } from '../log/batch.js';
 import type { HistoryStamp } from '../log/history/history-stamp.js';
 import type { Listener } from '../log/memory/feed.js';
 import { onAbort, type Abort } from '../platform/async/abort.js';
+import { detached } from '../platform/async/async-context.js';
 import { deferred } from '../platform/async/promises.js';
 import { messageOf } from '../platform/error-message.js';
 import { MemoirError } from '../platform/errors.js';
 import { errorWithHint } from '../platform/hints.js';
+import { rebuiltBy, withReaders } from './building/projection-versions.js';
 import type { ProjectionDefinition } from './definition/projection.js';
 import { HeldCalls } from './held-calls.js';
 import type { ProjectionPast } from './past/projection-past.js';
@@ -25,7 +27,7 @@ export interface RebuildStats {
   readonly lastError?: { readonly at: number; readonly message: string };
 }
 
-type RebuildStatusParts = Pick<StoreParts, 'log' | 'settings' | 'streams'> & {
+type RebuildStatusParts = Pick<StoreParts, 'log' | 'settings' | 'streams' | 'feed' | 'liveQueries'> & {
   readonly projectionPast: ProjectionPast;
   readonly projector: Projector | undefined;
 };
@@ -37,7 +39,7 @@ interface Failure {
   readonly history: HistoryStamp;
 }
 
-/** Tracks the projections that an open store has yet to rebuild, for statistics and `waitForRebuilds`. */
+/** Tracks the projections that an open store has yet to rebuild, for statistics and for those who wait. */
 export class RebuildStatus implements Listener {
   /** The attempt that is under way in the background. */
   running: { readonly projection: string; build?: { readonly progress: number } } | undefined;
@@ -47,6 +49,13 @@ export class RebuildStatus implements Listener {
   readonly #deferred = new Set<string>();
   readonly #failures = new Map<string, Failure>();
   readonly #waiters = new Set<() => void>();
+  /** The projections that another release has rebuilt its own way. Nobody waits for them: that release has them. */
+  readonly #replaced = new Set<string>();
+  /** On a node: by projection, why the leader cannot build it. */
+  #leaderFailures: ReadonlyMap<string, string> = new Map();
+  /** For a background projection: the status of the store that it follows. */
+  #source: RebuildStatus | undefined;
+  readonly #followers = new Set<RebuildStatus>();
   #needsSnapshot = false;
 
   constructor(parts: RebuildStatusParts) {
@@ -54,7 +63,10 @@ export class RebuildStatus implements Listener {
   }
 
   defer(projections: readonly ProjectionDefinition[]): void {
-    for (const one of projections) this.#deferred.add(one.name);
+    for (const { name } of projections) {
+      this.#deferred.add(name);
+      this.#replaced.delete(name);
+    }
     this.#update();
   }
 
@@ -96,8 +108,71 @@ export class RebuildStatus implements Listener {
     const { settings, log } = this.#parts;
     const count = (this.#failures.get(projection)?.count ?? 0) + 1;
     this.#failures.set(projection, { cause, at: settings.clock(), count, history: log.stamp() });
-    this.#update();
+    if (count === 1) this.#endWaits();
     return this.#errorOf(projection, cause);
+  }
+
+  /** Call on a node whenever the leader has reported its builds. @param problems by projection */
+  setLeaderFailures(problems: ReadonlyMap<string, string>): void {
+    const isNew = [...problems.keys()].some((name) => !this.#leaderFailures.has(name));
+    this.#leaderFailures = problems;
+    if (isNew) this.#endWaits();
+  }
+
+  /** Ends the waits for a projection that has failed or was replaced. Live queries notice that when they run again. */
+  #endWaits(): void {
+    const { feed, liveQueries } = this.#parts;
+    this.#update();
+    if (!feed.closed) feed.after(() => detached(() => liveQueries.reset()));
+    for (const follower of this.#followers) follower.#endWaits();
+  }
+
+  /** Lets the live queries of a background projection wait for the projections of its store. */
+  follow(source: RebuildStatus): void {
+    this.#source = source;
+    source.#followers.add(this);
+  }
+
+  /** The projections whose tables throw `ProjectionStale` until a rebuild for this release. */
+  get stale(): readonly string[] {
+    // A transaction sees the pending batches, which can open a range after the head.
+    return [...this.#awaitedAt(this.#parts.log.head), ...this.#awaitedAt(Infinity)];
+  }
+
+  #awaitedAt(offset: number): readonly string[] {
+    const stale = this.#parts.projectionPast.stale.at(offset);
+    return stale.filter((name) => ![...this.#replaced].some((replaced) => this.#dependsOn(name, replaced)));
+  }
+
+  /** True if a projection is the other one, or reads it, directly or not. */
+  #dependsOn(projection: string, other: string): boolean {
+    const readers = withReaders(this.#parts.projector!.definitions, ({ name }) => name === other);
+    return readers.some(({ name }) => name === projection);
+  }
+
+  get hasStale(): boolean {
+    return this.#parts.projectionPast.stale.hasOpenRange;
+  }
+
+  /** True until a projection is rebuilt. @throws `ProjectionStale` if its build has failed, or that of a source */
+  isAwaited(projection: string, offset = this.#parts.log.head): boolean {
+    if (this.#source !== undefined) return this.#source.isAwaited(projection, offset);
+    const { stale } = this;
+    // A background projection can still be before the swap.
+    if (!stale.includes(projection)) return this.#awaitedAt(offset).includes(projection);
+    const own = [...this.#failures].map(([name, failure]) => [name, causeOf(failure)] as const);
+    for (const [failed, cause] of [...own, ...this.#leaderFailures])
+      if (stale.includes(failed) && this.#dependsOn(projection, failed)) throw this.#errorOf(failed, cause);
+    return true;
+  }
+
+  /** Resolves when `isAwaited` ends, or the signal aborts. @throws (rejects) as `isAwaited`; `StoreClosed` */
+  async waitFor(projection: string, signal: Abort): Promise<void> {
+    for (;;) {
+      this.#parts.streams.checkOpen();
+      if (!this.isAwaited(projection) || signal.aborted) return;
+      await this.#nextUpdate(signal);
+    }
   }
 
   /** Records the failure of a blocking rebuild. Builds run in order, so it belongs to the first unbuilt projection. */
@@ -132,18 +207,27 @@ export class RebuildStatus implements Listener {
       const [failed] = this.#failures;
       if (failed !== undefined) throw this.#errorOf(failed[0], causeOf(failed[1]));
       if (signal?.aborted === true) throw new MemoirError('WaitAborted', 'waitForRebuilds was aborted by its signal');
-      const { promise, resolve } = deferred();
-      const stopListening = onAbort(signal, resolve);
-      this.#waiters.add(resolve);
-      await promise;
-      this.#waiters.delete(resolve);
-      stopListening();
+      await this.#nextUpdate(signal);
     }
   }
 
+  async #nextUpdate(signal: Abort | undefined): Promise<void> {
+    const { promise, resolve } = deferred();
+    const stopListening = onAbort(signal, resolve);
+    this.#waiters.add(resolve);
+    await promise;
+    this.#waiters.delete(resolve);
+    stopListening();
+  }
+
   /** Only a batch that records a version can end a rebuild. */
-  deliver({ offset, sequences }: AnyBatch): void {
-    if (sequences !== undefined) this.#update(offset);
+  deliver(batch: AnyBatch): void {
+    if (batch.sequences === undefined) return;
+    this.#update(batch.offset);
+    const name = rebuiltBy(batch);
+    if (name === undefined || this.isDeferred(name) || !this.#awaitedAt(batch.offset).includes(name)) return;
+    this.#replaced.add(name);
+    this.#endWaits();
   }
 
   reset(): void {
@@ -151,6 +235,7 @@ export class RebuildStatus implements Listener {
   }
 
   end(): void {
+    if (this.#source !== undefined) this.#source.#followers.delete(this);
     this.#update();
   }
 
@@ -177,7 +262,7 @@ export class RebuildStatus implements Listener {
   /** Forgets the projections that are built at an offset, and lets the waiters check again. */
   #update(offset = this.#parts.log.head): void {
     const pending = this.#pendingAt(offset);
-    for (const byName of [this.#deferred, this.#failures])
+    for (const byName of [this.#deferred, this.#failures, this.#replaced])
       for (const name of byName.keys()) if (!pending.includes(name)) byName.delete(name);
     for (const wake of this.#waiters) wake();
   }

@@ -21,7 +21,6 @@ export { nextBoundary } from '../features/past-states/timeline/intervals.js';
 export { smallerRecording, type CommandRecorder } from '../features/recorded-commands/command-recorder.js';
 export { createRecorders } from '../features/recorded-commands/create-recorders.js';
 export { recordedCommand } from '../features/recorded-commands/recorded-command.js';
-export { runOf } from '../features/recorded-commands/recording-feature.js';
 export type { StoredRecording } from '../features/recorded-commands/stored-record.js';
 export { verifyOwnSnapshot } from '../features/snapshots/snapshot-loader.js';
 export { SnapshotPace } from '../features/snapshots/snapshot-pace.js';
@@ -41,6 +40,7 @@ export { DROP_UNDEFINED, MACHINE, type MachineSettings } from '../features/state
 export type { IndexStats, StoreStats, TableStats } from '../features/statistics/stats.js';
 export type { CommandStacks, StackTop, UndoStep } from '../features/undo/command-stacks.js';
 export type { UndoableResult, UndoOptions, UndoRange } from '../features/undo/undo-types.js';
+export { RebuildQueues } from '../projections/rebuild-queues.js';
 export { projectionsIn } from '../log/system-catalog/projection-versions.js';
 export { createStore } from './create-store.js';
 export { timeline, workOnPast } from './past-functions.js';
@@ -76,6 +76,7 @@ export {
   OLD_EVENTS,
   PAST,
   REQUIRE_CONFIRMATION,
+  RUN_AFTER_REBUILDS,
   SETUP,
   STORED_LAST_BATCH,
   type Histograms,

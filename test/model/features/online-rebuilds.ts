@@ -15,6 +15,11 @@ export const onlineRebuilds = feature({
     let waitsAtOpening = true;
     const measure = (): string => (release % 2 === 0 ? 'even' : 'odd');
 
+    const countIn = (db: object): number => {
+      const { census } = db as { census: { scan(): Iterable<Record<string, unknown>> } };
+      return [...census.scan()].reduce((sum, row) => sum + Number(row[measure()]), 0);
+    };
+
     async function waitForBuilds(): Promise<void> {
       const isBuilding = world.writer.stats().rebuilds !== undefined;
       await world.writer.waitForRebuilds();
@@ -37,8 +42,13 @@ export const onlineRebuilds = feature({
             await world.reopen(() => release++);
             waitsAtOpening = true;
             if (world.writer.stats().rebuilds !== undefined) tookEffect();
+            const counts: unknown[] = [];
+            const next = (value: unknown): void => void counts.push(value);
+            const live = world.writer.live(countIn).subscribe({ next, error: next });
             world.transactions.send(script);
             await (reopens ? world.reopen() : waitForBuilds());
+            if (!reopens) expectMatch('the live census', counts.at(-1), world.writer.read(countIn));
+            live.unsubscribe();
             world.derivedFrom = world.writer.head;
           },
         }),
@@ -46,8 +56,7 @@ export const onlineRebuilds = feature({
       onOpened: () => (waitsAtOpening ? waitForBuilds() : undefined),
       checkView(db, offset) {
         world.unlessStale(offset, () => {
-          const counted = [...db['census']!.scan()].reduce((sum, row) => sum + Number(row[measure()]), 0);
-          expectMatch('the census', counted, rowsOf(world.model.stateAt(offset), 'people').length);
+          expectMatch('the census', countIn(db), rowsOf(world.model.stateAt(offset), 'people').length);
         });
       },
     };

@@ -2,89 +2,34 @@ import { cpSync } from 'node:fs';
 import { basename } from 'node:path';
 
 import * as t from 'io-ts';
-import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
+import { afterEach, describe, expect, it } from 'vitest';
 
 import { commandOn } from '../../../../src/entries/commands.js';
 import { groupBy, sum } from '../../../../src/entries/folds.js';
 import { createFsm, openNode } from '../../../../src/entries/fsm.js';
 import { createStore, openStore, planRelease, readAt, type Projection } from '../../../../src/entries/index.js';
-import { fileLog } from '../../../../src/entries/log-file.js';
-import { sharedLog } from '../../../../src/entries/log-shared.js';
 import { metrics } from '../../../../src/entries/metrics.js';
 import { fileLogs, openStores } from '../../../../src/entries/stores.js';
 import { localCluster } from '../../../../src/entries/testing.js';
-import type { LogPlan } from '../../../../src/log/byte-log.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
-import { fastDisk } from '../../../support/logs/fast-disk.js';
-import { BlockMedium } from '../../../support/logs/memory-block-store.js';
+import {
+  base,
+  broken,
+  building,
+  built,
+  errors,
+  filled,
+  folder,
+  open,
+  order,
+  shared,
+  type Store,
+} from '../../../support/stores/building-stores.js';
 import { centsIn, holdBuild, orders, spent } from '../../../support/stores/online-rebuilds.js';
 
 const STALE = 'ProjectionStale';
 
-const errors: unknown[] = [];
-const base = {
-  tables: { orders },
-  mode: 'production',
-  projectionPast: 'recorded',
-  onError: (error: unknown) => void errors.push(error),
-} as const;
 afterEach(() => expect(errors.splice(0)).toEqual([]));
-
-const folder = (dir = testFolder()): LogPlan =>
-  fileLog({ dir, fsync: 'never', segmentBytes: 4000, host: { disk: fastDisk } });
-
-function shared(writers: 'one' | 'many'): LogPlan {
-  const medium = new BlockMedium();
-  return sharedLog(() => Promise.resolve(medium.openErasable()), { name: 'test', writers, takeoverMs: 300 });
-}
-
-async function open(log: LogPlan, projections: readonly Projection[], options = {}) {
-  const own = { log, projections: projections as [], retain: 'all', rebuild: 'online', ...options } as const;
-  const store = await openStore({ ...base, ...own });
-  onTestFinished(() => store.close());
-  return store;
-}
-
-type Store = Awaited<ReturnType<typeof open>>;
-
-async function order(store: Pick<Store, 'transact'>, count = 1) {
-  for (let i = 0; i < count; i++) {
-    await store.transact((tx) => {
-      const id = tx.nextId('orders');
-      tx.orders.insert({ id, buyer: `buyer-${id}@example.com`, cents: 1 });
-    });
-  }
-}
-
-/** Writes 100 orders with the previous release. */
-async function filled(log: LogPlan, projections: readonly Projection[] = [spent(1)]) {
-  const store = await open(log, projections);
-  await order(store, 100);
-  await store.close();
-  return log;
-}
-
-/** Opens version 2, stops its build halfway, and writes one more order. */
-async function building(log: LogPlan, options = {}, readers: readonly Projection[] = []) {
-  const { onFold, reached, release } = holdBuild();
-  const store = await open(log, [spent(2, { onFold }), ...readers], options);
-  await reached;
-  await order(store);
-  return { store, release };
-}
-
-async function built(store: Store, name?: string) {
-  await store.waitForRebuilds();
-  store.check({ report: true });
-  return store.read((db) => centsIn(db, name));
-}
-
-const broken = (isBroken = () => true) =>
-  spent(2, {
-    onFold(buyer) {
-      if (isBroken()) throw new Error(`no price for ${buyer}`);
-    },
-  });
 
 describe.each([
   ['a folder', () => folder()],
