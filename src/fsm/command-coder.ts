@@ -1,14 +1,14 @@
 import type { AnyCommand } from '../commands/command-types.js';
 import { Rejection } from '../commands/rejection.js';
 import type { Call } from '../commands/run-once.js';
-import { checkInputSize, MemoirError, type ByteCodec } from '../core/facade.js';
+import { checkInputSize, json, MemoirError, type ByteCodec } from '../core/facade.js';
 import type { HostedState } from '../store/facade.js';
 import { callCoder } from './call-encoding.js';
 import { decodeCommand, encodeCommand, type EncodedCommand } from './command-encoding.js';
 import { CommandInputCoder } from './command-input.js';
 import { OUTBOX } from './outbox-command.js';
 import { RETRY_TIMER } from './retry-timer-command.js';
-import { SETUP_COMMANDS } from './setup.js';
+import { DEFINITIONS, SETUP_COMMANDS } from './setup.js';
 import { WRITE_SET } from './write-set-command.js';
 
 export interface CommandCoderParts {
@@ -37,7 +37,11 @@ export class CommandCoder {
 
   #use(parts: CommandCoderParts): void {
     this.#parts = parts;
-    this.#inputs = new Map(Array.from(parts.commands, ([name, it]) => [name, new CommandInputCoder(name, it, parts)]));
+    // A machine with another codec must be able to read that it differs.
+    const encodingOf = (name: string): CommandCoderParts => (name === DEFINITIONS ? { ...parts, codec: json } : parts);
+    this.#inputs = new Map(
+      Array.from(parts.commands, ([name, it]) => [name, new CommandInputCoder(name, it, encodingOf(name))]),
+    );
   }
 
   /** Replaces the commands of the program, and keeps the built-in ones. */

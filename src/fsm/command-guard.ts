@@ -55,6 +55,15 @@ export class CommandGuard {
     );
     return this.#error;
   }
+
+  /** Like `halt`, for a command that uses a definition which only some machines have. */
+  haltForDefinition(problem: string, advice: string): MemoirError {
+    const message = `entry ${this.#index}: the command ${this.#name} ${problem}. The machine has halted. ${advice}`;
+    return (this.#error ??= new MemoirError('EntryInvalid', message, {
+      reason: 'DefinitionsDiffer',
+      offset: this.#index,
+    }));
+  }
 }
 
 /** Detects V8's error for a failed `ArrayBuffer` allocation. A full heap ends the process instead of throwing. */

@@ -17,7 +17,8 @@ import type { Fsm } from './types.js';
  * If two machines disagree on `stateHash(index)`, `bisect(a, b)` finds the entry where they diverged. To erase a row,
  * change it with a command, take a snapshot, and truncate your log.
  *
- * A machine halts at an entry that it cannot apply, because skipping it would cause divergence: see `apply`.
+ * A machine halts at an entry that it cannot apply, because skipping it would cause divergence: see `apply`. It
+ * also halts if its definitions differ from those that `setupEntries()` has recorded.
  *
  * To move to `openNode`, pass the same definitions and `lineage`, and remove your leader's loop. If commands read event
  * streams, first make them part of the state. Nodes accept commands once all members run `openNode`; until then you can

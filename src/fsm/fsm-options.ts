@@ -31,7 +31,8 @@ export interface FsmOptions<
    */
   readonly projections?: P;
   /**
-   * What to do with an unknown or invalid command: `halt` or `skip`. Use the same value on all nodes. Default: `halt`.
+   * What to do with an unknown or invalid command: `halt` or `skip`. Use the same value on all nodes. Once
+   * `setupEntries()` has recorded the commands, that record decides on unknown ones instead. Default: `halt`.
    */
   readonly onInvalid?: OnInvalid;
   /** The options with which memoir 0.12 or earlier applied the entries before the switch. Default: none. */

@@ -23,6 +23,7 @@ import {
   type StoreOptions,
 } from '../store/facade.js';
 import { CommandGuard } from './command-guard.js';
+import { DefinitionGate } from './definition-gate.js';
 import type { AnyFsmOptions } from './fsm-options.js';
 import { EntryApplier } from './entry-applier.js';
 import { EntryRecorder } from './entry-recorder.js';
@@ -96,9 +97,11 @@ export function planMachine(options: MachineOptions, hosting: Hosting | undefine
     const writeSets = hosting && new WriteSets(store, setTime);
     const own = commands as Readonly<Record<string, AnyCommand>>;
     const all = { ...own, ...setupCommands(setup), ...(hosting && nodeCommands(setup)) };
+    const gate = isActive ? undefined : new DefinitionGate(setup, { tables: options.tables, commands: own }, guard);
     const applier = new EntryApplier({
       store,
       guard,
+      gate,
       setup,
       commands: new Map(Object.entries(all)),
       codec: options.codec ?? json,
@@ -113,7 +116,17 @@ export function planMachine(options: MachineOptions, hosting: Hosting | undefine
       setTime,
       writeSets,
     });
-    return new ReplicatedFsm({ store, applier, guard, setup, writeSets, commandNames: Object.keys(commands) });
+    const commandNames = Object.keys(commands);
+    // A node converts snapshots on machines that differ, and records its definitions in releases.
+    return new ReplicatedFsm({
+      store,
+      applier,
+      guard,
+      setup,
+      writeSets,
+      commandNames,
+      gate: hosting ? undefined : gate,
+    });
   };
   return { storeOptions, complete };
 }

@@ -7,6 +7,9 @@ import { type Firing } from '../store/facade.js';
 
 const Settings = t.strict({ streams: t.readonlyArray(t.string), limits: t.record(t.string, t.Int) });
 
+/** With `after`, the digests replace the recorded ones, if the entry directly follows that index. */
+const Definitions = t.strict({ digests: t.record(t.string, t.number), after: t.union([t.number, t.undefined]) });
+
 const StoredEvent = t.strict({
   position: t.Int,
   offset: t.Int,
@@ -32,14 +35,16 @@ const FiringCodec = t.strict({
 });
 
 type Settings = t.TypeOf<typeof Settings>;
+export type DefinitionsInput = t.TypeOf<typeof Definitions>;
 type Portion = t.TypeOf<typeof Portion>;
 
 export const SETTINGS = 'memoir.settings';
+export const DEFINITIONS = 'memoir.definitions';
 export const OLDER_EVENTS = 'memoir.older-events';
 export const FIRE_TIMER = 'memoir.fire-timer';
 export const SWITCH_RULES = 'memoir.switch-rules';
 
-export const SETUP_COMMANDS: readonly string[] = [SETTINGS, OLDER_EVENTS, FIRE_TIMER, SWITCH_RULES];
+export const SETUP_COMMANDS: readonly string[] = [SETTINGS, DEFINITIONS, OLDER_EVENTS, FIRE_TIMER, SWITCH_RULES];
 
 /** The commands that every state machine has. */
 export function setupCommands(setup: MachineSetup): Readonly<Record<string, Command<Tables, never, unknown>>> {
@@ -50,6 +55,9 @@ export function setupCommands(setup: MachineSetup): Readonly<Record<string, Comm
   });
   return {
     [SETTINGS]: command<Settings>(Settings, (tx, settings) => setup.recordSettings(tx, settings)),
+    [DEFINITIONS]: command<DefinitionsInput>(Definitions, (tx, { digests, after }) =>
+      setup.recordDefinitions(tx, digests, after !== undefined),
+    ),
     [OLDER_EVENTS]: command<Portion>(Portion, (tx, { streams }) => setup.addOlderEvents(tx, streams)),
     [FIRE_TIMER]: command<Firing>(FiringCodec, (tx, firing) => setup.timers.fire(tx, firing)),
     // `RuleSwitch` acts on its name.

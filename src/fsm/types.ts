@@ -38,7 +38,10 @@ export type Answer<A> =
       readonly repeated?: true;
       readonly call?: CallAnswer;
     }
-  /** The command is unknown or cannot be decoded, and `onInvalid` is `skip`; or the entry of a timer is out of date. */
+  /**
+   * The entry is invalid, and `onInvalid` is `skip`; the log has recorded definitions, but not this command; or the
+   * entry of a timer or of the setup is out of date.
+   */
   | { readonly status: 'skipped'; readonly index: number; readonly offset: number; readonly message: string }
   /** The entry had already been applied. */
   | { readonly status: 'repeated'; readonly index: number };
@@ -69,6 +72,12 @@ export interface SetupOptions {
    * after all machines are upgraded, since one of 0.12 cannot apply it. Default: false.
    */
   readonly upgrade?: boolean;
+  /**
+   * Replaces the recorded definitions by this machine's. Restore a snapshot of the newest entry first: the entry is
+   * skipped unless it directly follows `appliedIndex`. Machines with the former definitions halt at it, and continue
+   * from their snapshots with the new ones. Default: false.
+   */
+  readonly redefine?: boolean;
 }
 
 /** Options of `Fsm.watch`. */
@@ -116,16 +125,21 @@ export interface Fsm<S extends Tables, C extends Commands<S, E>, E extends Event
    * equal bytes, except on a machine that still has the rules of memoir 0.12: see `SetupOptions.upgrade`. An empty
    * machine encodes for the current rules, so let it catch up first.
    * @param options `at`: the time that the handler sees, in ms since 1970. Default: the current time
-   * @throws `RowInvalid` if the input does not match the command's codec
+   * @throws `RowInvalid` if the input does not match the command's codec; `SchemaIncompatible` if the machine's
+   *   definitions differ from the recorded ones
    */
   encode<N extends keyof C & string>(name: N, input: InputOf<C[N]>, options?: { readonly at?: number }): Uint8Array;
   /**
-   * Returns encoded commands that write this node's limits and `streamsAsState` to the log, so that all nodes apply
-   * them from the same entry on; there are none if the log already has these settings. They are followed by commands
+   * Returns encoded commands that write this node's definitions, limits and `streamsAsState` to the log, so that all
+   * nodes apply them from the same entry on; there are none if the log already has them. They are followed by commands
    * with the events that this node still has from before their streams became state. Propose each command, and wait
    * until this node has applied it before you take the next. The limits are `rowBytesMax`, `batchChangesMax`,
    * `batchBytesMax`, `strict`, and the `limits` of the store and its tables. If no node has the first events of a
    * stream, truncate it at its `floor`, or give `decideOn` a saved state.
+   *
+   * A machine whose definitions differ from the recorded ones halts. New commands, input versions, tables without
+   * references and indexes that are not unique do not count until an entry uses them. Functions are not compared.
+   * @throws `SchemaIncompatible` if this machine's definitions differ, unless you pass `redefine`
    */
   setupEntries(options?: SetupOptions): Iterable<Uint8Array>;
   /**
@@ -147,9 +161,9 @@ export interface Fsm<S extends Tables, C extends Commands<S, E>, E extends Event
    * After `EntryInvalid` or `ImpureFold`, deploy corrected code, and restore a snapshot; with the reason `NodeLocal`, a
    * later one from another machine. If all machines halt at one entry, deploy a handler that rejects that `index`.
    * `HistoryFull` is not a halt: close what `store.holders()` lists, and retry.
-   * @throws `EntryInvalid` if the entry cannot be applied or needs history that this node lacks, and `ImpureFold`: both
-   *   halt the machine; `HistoryFull`, after which the same entry can be applied again once history has been released;
-   *   `OptionInvalid` during a restore
+   * @throws `EntryInvalid` if the entry cannot be applied, needs history that this node lacks, or follows a record of
+   *   other definitions, and `ImpureFold`: both halt the machine; `HistoryFull`, after which the same entry can be
+   *   applied again once history has been released; `OptionInvalid` during a restore
    */
   apply(entry: Entry): Answer<AnswerOf<C>>;
   /**
@@ -157,7 +171,10 @@ export interface Fsm<S extends Tables, C extends Commands<S, E>, E extends Event
    * @throws the errors of `apply`; the entries before the failed one stay applied
    */
   applyBatch(entries: readonly Entry[]): readonly Answer<AnswerOf<C>>[];
-  /** Takes a snapshot of the current state, in constant time. */
+  /**
+   * Takes a snapshot of the current state, in constant time.
+   * @throws `SchemaIncompatible` if the machine has restored a snapshot of other definitions, and not yet replaced them
+   */
   snapshot(): FsmSnapshot;
   /**
    * Replaces the whole state with that of a snapshot, which is verified first: an invalid one changes nothing. Streams

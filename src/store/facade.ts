@@ -93,6 +93,8 @@ export { deletionSequences } from '../log/system-catalog/deleted-history.js';
 export { recoverySequences } from '../log/system-catalog/recoveries.js';
 export { adoptedOffset, listedOffset, startEntries } from '../log/system-catalog/subscription-starts.js';
 export type { HostedState, InternalWrites } from '../features/state-machines/hosted-state.js';
+export { differences, type DigestedDefinitions } from '../features/state-machines/active-release.js';
+export { conflictsBetween, type RecordedDefinitions } from '../features/state-machines/recorded-definitions.js';
 export { summarizeSnapshot, type SnapshotSummary } from '../features/state-machines/snapshot-summary.js';
 export { asChunks } from '../codecs/bytes/byte-arrays.js';
 export type { AgreementFile, NodeLog, StagedHistory } from '../log/stored/node-log.js';

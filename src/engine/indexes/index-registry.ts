@@ -105,7 +105,8 @@ export class IndexRegistry {
     if (index !== undefined) return index;
     const { table } = this;
     const names = [...this.#byName.keys()].join(', ');
-    throw new MemoirError('RangeInvalid', `${table} has no index ${show(name)}: it has ${names}`, { table });
+    const fields = { table, ...(typeof name === 'string' && { index: name }) };
+    throw new MemoirError('RangeInvalid', `${table} has no index ${show(name)}: it has ${names}`, fields);
   }
 
   /** Checks that an index which a scan is reading has not been dropped. @throws `IndexDropped` */

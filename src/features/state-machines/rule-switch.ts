@@ -31,6 +31,10 @@ export class RuleSwitch {
     this.adoptState();
   }
 
+  get hasSwitched(): boolean {
+    return this.#hasSwitched;
+  }
+
   /** True if the next command would get the current rules, given their mark. */
   get isCurrent(): boolean {
     return this.#hasSwitched || this.#isBlank;

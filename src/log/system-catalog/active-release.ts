@@ -1,4 +1,4 @@
-import { entriesUnder, type BatchSequences, type Sequences } from './sequences.js';
+import { entriesUnder, type BatchSequences, type SequenceEntry, type Sequences } from './sequences.js';
 
 /** A positive digest for each definition of a release, by names such as `table.tasks` and `command.add`. */
 export type Digests = Readonly<Record<string, number>>;
@@ -27,10 +27,19 @@ export const RECORD_DIGEST = 'option.record';
 const REMOVED = 0;
 
 export function activeReleaseIn(sequences: Sequences): ActiveRelease {
-  const digests = entriesUnder(sequences, DIGEST_PREFIX).filter(([, digest]) => digest !== REMOVED);
   const number = sequences.get(NUMBER) ?? 0;
   const checksum = sequences.get(`${CHECKSUM_PREFIX}${number}`);
-  return { number, since: sequences.get(SINCE) ?? 0, digests: Object.fromEntries(digests), checksum };
+  return { number, since: sequences.get(SINCE) ?? 0, digests: digestsUnder(sequences, DIGEST_PREFIX), checksum };
+}
+
+export function digestsUnder(sequences: Sequences, prefix: string): Digests {
+  return Object.fromEntries(entriesUnder(sequences, prefix).filter(([, digest]) => digest !== REMOVED));
+}
+
+/** The sequences that replace the digests under a prefix. */
+export function digestSequences(prefix: string, before: Digests, after: Digests): SequenceEntry[] {
+  const names = Object.keys({ ...before, ...after }).sort();
+  return names.map((name) => [prefix + name, after[name] ?? REMOVED]);
 }
 
 /** True if the active release records its commands, or an earlier one did. */
@@ -40,8 +49,7 @@ export function hasRecorded(sequences: Sequences): boolean {
 
 /** The sequences that replace one active release by another. */
 export function releaseSequences(before: ActiveRelease, after: ActiveRelease): BatchSequences {
-  const names = Object.keys({ ...before.digests, ...after.digests }).sort();
-  const digests = names.map((name) => [DIGEST_PREFIX + name, after.digests[name] ?? REMOVED] as const);
+  const digests = digestSequences(DIGEST_PREFIX, before.digests, after.digests);
   const checksum = after.checksum !== undefined && { [`${CHECKSUM_PREFIX}${after.number}`]: after.checksum };
   return { [NUMBER]: after.number, [SINCE]: after.since, ...Object.fromEntries(digests), ...checksum };
 }

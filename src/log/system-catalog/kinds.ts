@@ -3,6 +3,7 @@
 //
 //   active-release.ts           the release that a cluster runs
 //   attempts.ts                 the attempts of deliveries that have begun after a crash
+//   definitions.ts              the definitions of a state machine without a release
 //   deleted-history.ts          how much history all nodes delete
 //   environment.ts              the environment that a log belongs to
 //   erased-lineages.ts          where erasures in a cluster have ended lineages

@@ -1,4 +1,6 @@
 import type { Commands } from '../../commands/command-types.js';
+import { decodeCommand } from '../../fsm/command-encoding.js';
+import { DEFINITIONS } from '../../fsm/setup.js';
 import type { Entry, Fsm } from '../../fsm/types.js';
 import { MemoirError, type Tables } from '../../core/facade.js';
 import { COMPACT, internalsOf } from '../../store/facade.js';
@@ -151,6 +153,19 @@ export class FsmChecks {
     });
   }
 
+  comparesDefinitions(): void {
+    using leader = this.#create();
+    if (![...leader.setupEntries()].some((data) => decodeCommand(data)?.name === DEFINITIONS))
+      throw new Error('setupEntries() has no entry that records the definitions');
+    const data = leader.encode(DEFINITIONS, { digests: { 'projection.of another machine': 1 } } as never);
+    const entry = { index: 1, term: 1, data };
+    using single = this.#create();
+    using batched = this.#create();
+    assertEqual('the outcome of other definitions', outcomeOf(single, entry), 'EntryInvalid');
+    const inBatch = outcomeOf(batched, entry, () => batched.applyBatch([entry]));
+    assertEqual('the outcome of other definitions in a batch', inBatch, 'EntryInvalid');
+  }
+
   handlesInvalidBytes(log: CommandLog): void {
     const entries = this.#entries(log);
     const corrupted = entries.map(({ index, term, data }, i) => ({ index, term, data: corrupt(data, log[i]!) }));
@@ -217,10 +232,10 @@ function assertEqual(name: string, actual: unknown, expected: unknown): void {
 }
 
 /** The outcome of an entry. `EntryInvalid`, which halts the machine, is a valid one; other errors are thrown. */
-function outcomeOf(machine: AnyFsm, entry: Entry): unknown {
+function outcomeOf(machine: AnyFsm, entry: Entry, apply = (): unknown => machine.apply(entry)): unknown {
   const before = [machine.appliedIndex, machine.stateHash()];
   try {
-    return [machine.apply(entry), machine.stateHash()];
+    return [apply(), machine.stateHash()];
   } catch (error) {
     if (!(error instanceof MemoirError && error.code === 'EntryInvalid')) throw error;
     assertEqual('the state after a refused entry', [machine.appliedIndex, machine.stateHash()], before);

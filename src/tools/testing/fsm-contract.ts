@@ -45,8 +45,8 @@ export interface Check {
  * Checks that your state machine is deterministic, so that all nodes of a cluster agree. The same log must lead to the
  * same answers and states at any time, in batches, with repeated entries, with gaps, from snapshots, and without
  * history. A snapshot must have the state of its index, and a restore must replace everything. Invalid bytes must do no
- * harm. Each log begins with the machine's `setupEntries()`, and states are compared by their hashes. It needs
- * fast-check 4 or 5, but no test runner: each check is a name and a function.
+ * harm, and other definitions must halt the machine. Each log begins with the machine's `setupEntries()`, and states
+ * are compared by their hashes. It needs fast-check 4 or 5, but no test runner: each check is a name and a function.
  *
  * A failure names the seed, the shortest failing log that was found, and the first entry that differs.
  *
@@ -107,6 +107,7 @@ export function fsmContract<S extends Tables, C extends Commands<S, E>, E extend
     check('needs no history: a restored node that keeps one batch agrees', async (log) => checks.needsNoHistory(log)),
     check('replaces its whole state on restore', async (log) => checks.replacesStateOnRestore(log)),
     check('takes consistent snapshots while it applies entries', async (log) => checks.snapshotsWhileApplying(log)),
+    check('records its definitions, and halts at those of another machine', () => checks.comparesDefinitions()),
     check('handles invalid bytes deterministically', (log) => checks.handlesInvalidBytes(log)),
     ...(otherProcess === undefined ? [] : [inOtherProcess(otherProcess)]),
   ];

@@ -16,8 +16,9 @@ const tables = { counters: table(t.strict({ key: t.string, n: t.number }), { pri
 const command = commandOn(tables);
 
 /** @param fault returns a number that is added to each written one, to test the simulation */
-export function createCounters(fault: () => number = () => 0) {
+export function createCounters(fault: () => number = () => 0, options = {}) {
   return createFsm({
+    ...options,
     tables,
     mode: 'production',
     history: { batches: 50 },

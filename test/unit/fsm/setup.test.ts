@@ -33,7 +33,7 @@ function agreed(nodes: Parameters<typeof propose>[0], name: string, input: unkno
 describe('event streams in `streamsAsState`', () => {
   it('give the same answers on a restored node and on one with a small keep', async () => {
     const nodes = [payingMachine(ON), payingMachine({ ...ON, keep: { batches: 1 } })];
-    expect([setUp(nodes), setUp(nodes)]).toEqual([1, 0]);
+    expect([setUp(nodes), setUp(nodes)]).toEqual([2, 0]);
     for (const cents of [100, 20]) agreed(nodes, 'pay', { id: 'a', cents });
     nodes.push(await restoredFrom(nodes[1]!, payingMachine(ON)));
     expect(agreed(nodes, 'pay', { id: 'a', cents: 3 })).toMatchObject({ value: 123 });
@@ -71,8 +71,8 @@ describe('event streams in `streamsAsState`', () => {
     const leader = payingMachine(ON);
     for (const cents of [1, 2]) propose([leader], 'pay', { id: 'a', cents });
     const nodes = [leader, await restoredFrom(leader, payingMachine(ON))];
-    const [settings, older] = leader.setupEntries();
-    applyOn(nodes, settings!);
+    const [definitions, settings, older] = leader.setupEntries();
+    for (const data of [definitions, settings]) applyOn(nodes, data!);
     const pay = () => agreed(nodes, 'pay', { id: 'a', cents: 4 });
     expect(pay()).toMatchObject({
       code: 'OffsetCompacted',
@@ -90,8 +90,7 @@ describe('event streams in `streamsAsState`', () => {
     const id = 'a'.repeat(900);
     for (let i = 0; i < 300; i++) propose([leader], 'pay', { id, cents: 1 });
     const nodes = [leader, await restoredFrom(leader, payingMachine(ON))];
-    const [settings] = leader.setupEntries();
-    applyOn(nodes, settings!);
+    for (const data of Array.from(leader.setupEntries())) applyOn(nodes, data);
     const portions = [...leader.setupEntries()];
     expect(portions.length).toBeGreaterThan(2);
     expect(Math.max(...portions.map(({ length }) => length))).toBeLessThan(2 ** 19);
@@ -104,8 +103,7 @@ describe('event streams in `streamsAsState`', () => {
   it('do not bring back events that were truncated meanwhile', () => {
     const nodes = [payingMachine(ON)];
     for (const cents of [1, 2, 4]) propose(nodes, 'pay', { id: 'a', cents });
-    const [settings] = nodes[0]!.setupEntries();
-    applyOn(nodes, settings!);
+    for (const data of Array.from(nodes[0]!.setupEntries())) applyOn(nodes, data);
     const [older] = nodes[0]!.setupEntries();
     propose(nodes, 'truncate', { id: 'a', before: 2 });
     applyOn(nodes, older!);
@@ -125,7 +123,10 @@ describe('event streams in `streamsAsState`', () => {
     const old = payingMachine(ON);
     const log = [old.encode('pay', { id: 'a', cents: 5 }, { at: 0 })];
     applyOn([old], log[0]!);
-    for (const data of old.setupEntries()) {
+    // Leave out the first setup entry, which would keep the new definitions from replaying the log.
+    log.push([...old.setupEntries()][1]!);
+    applyOn([old], log[1]!);
+    for (const data of [...old.setupEntries()].slice(1)) {
       log.push(data);
       applyOn([old], data);
     }

@@ -1,5 +1,12 @@
 import { json, MemoirError, sha256, show, toHex, type ByteCodec } from '../../../core/facade.js';
-import { hasOldRules, oldRules, withOldRules, type ActiveRelease, type Digests } from '../../../store/facade.js';
+import {
+  differences,
+  hasOldRules,
+  oldRules,
+  withOldRules,
+  type ActiveRelease,
+  type Digests,
+} from '../../../store/facade.js';
 import { buildFsm } from '../../create-fsm.js';
 import type { AnyFsmOptions } from '../../fsm-options.js';
 import { OLD_RULES, RELEASE, type Hosting, type MachineOptions } from '../../plan-machine.js';
@@ -180,17 +187,6 @@ function skippedProjections({ skipBackfill = [], projections = [] }: AnyFsmOptio
     return known.filter((name) => skipBackfill.includes(name)).sort();
   const message = `skipBackfill must be a list of names of the release's projections, got ${show(skipBackfill)}`;
   throw new MemoirError('DefinitionInvalid', message, { path: 'skipBackfill' });
-}
-
-/** Says in words how the definitions of a program differ from the recorded ones. */
-export function differences(recorded: Digests, own: Digests): string[] {
-  return Object.keys({ ...recorded, ...own })
-    .filter((name) => recorded[name] !== own[name])
-    .sort()
-    .map((name) => {
-      const change = !(name in own) ? 'is missing' : name in recorded ? 'has changed' : 'is new';
-      return `the ${name.replace('.', ' ')} ${change}`;
-    });
 }
 
 function upgradeNeeded(number: number, source: string): MemoirError {

@@ -1,4 +1,4 @@
-import type { StateMachine } from '../../../fsm/types.js';
+import type { SetupOptions, StateMachine } from '../../../fsm/types.js';
 import type { Operation } from '../linearizability.js';
 import type { LogEntry } from './disk.js';
 import { FsmRunner } from './fsm-runner.js';
@@ -25,6 +25,9 @@ export interface Asked<O = unknown> extends Operation<unknown, O> {
  * lose unsynced writes, and crashes. After every event it checks the guarantees of Raft: one leader per term, the same
  * log, state and answers on all nodes, and no answered proposal lost or applied twice. Not for production.
  *
+ * If the machines have `setupEntries`, each leader proposes them before its first command. So a machine whose
+ * definitions differ from those of its peers fails the run.
+ *
  * @example
  * ```ts
  * import * as t from 'io-ts';
@@ -49,6 +52,8 @@ export class SimulatedCluster<M extends StateMachine> extends Simulation<FsmRunn
   /** Unanswered proposals, by number. */
   readonly #proposals = new Map<number, { readonly to: RaftNode; readonly asked: Asked }>();
   #proposed = 0;
+  /** The terms whose leader has proposed its setup entries. */
+  readonly #setUpTerms = new Set<number>();
 
   constructor(options: ClusterOptions<M>) {
     super(options, options.broken);
@@ -67,12 +72,22 @@ export class SimulatedCluster<M extends StateMachine> extends Simulation<FsmRunn
   propose(name: string, data: Uint8Array, input: unknown = data): Asked | undefined {
     const { node } = this.server(name);
     const asked: Asked = { called: this.now, returned: undefined, input };
-    const number = ++this.#proposed;
     if (node?.isLeader !== true) return undefined;
+    this.#setUp(node);
+    const number = ++this.#proposed;
     this.#proposals.set(number, { to: node, asked });
     this.history.push(asked);
     node.propose({ proposal: number, data });
     return asked;
+  }
+
+  #setUp(leader: RaftNode<FsmRunner>): void {
+    if (this.#setUpTerms.has(leader.term)) return;
+    this.#setUpTerms.add(leader.term);
+    const machine: StateMachine & { setupEntries?(options: SetupOptions): Iterable<Uint8Array> } =
+      leader.runner.machine;
+    const entries = Array.from(machine.setupEntries?.({ at: 0 }) ?? []);
+    for (const data of entries) leader.propose({ proposal: ++this.#proposed, data });
   }
 
   /**

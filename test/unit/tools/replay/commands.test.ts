@@ -250,12 +250,12 @@ describe('a state machine', () => {
     expect(report).toMatchObject({ differences: [], rows: [], counts: { replayed: 5, merged: 1 } });
     expect(onto.stateHash()).toBe(store.stateHash());
     const mended = await replayed(store, { roll, ...doubling }, { entries });
-    expect(mended.report.differences).toMatchObject([{ meta: { index: 7 }, command: { name: 'add' } }]);
+    expect(mended.report.differences).toMatchObject([{ meta: { index: 9 }, command: { name: 'add' } }]);
   });
 
   it('needs all entries', async () => {
     const { store, entries, roll } = await machine();
     await expect(replayed(store, { roll })).rejects.toMatchObject({ path: 'entries' });
-    await expect(replayed(store, { roll }, { entries: entries.slice(2) })).rejects.toThrow('roll with index 3');
+    await expect(replayed(store, { roll }, { entries: entries.slice(3) })).rejects.toThrow('roll with index 5');
   });
 });

@@ -40,6 +40,14 @@ function withMethods(machine: Machine, replace: (machine: Machine) => Partial<Ma
   });
 }
 
+function orSkipped(machine: Machine, entry: Entry): ReturnType<Machine['apply']> {
+  try {
+    return machine.apply(entry);
+  } catch (error) {
+    return { status: 'skipped', index: entry.index, offset: 0, message: String(error) };
+  }
+}
+
 /** The names of the checks that fail. Their logs are not shrunk, which would take most of the time. */
 async function failing(checks: readonly Check[]): Promise<string[]> {
   const names: string[] = [];
@@ -91,6 +99,15 @@ describe('a machine with streams as state', () => {
 });
 
 describe('the contract fails if', () => {
+  it.each<readonly [string, (inner: Machine) => Partial<Machine>]>([
+    ['leaves out the setup entries', () => ({ setupEntries: () => [] })],
+    ['answers an entry that has halted the machine', (inner) => ({ apply: (entry) => orSkipped(inner, entry) })],
+    ['does so in a batch', (inner) => ({ applyBatch: (all) => all.map((entry) => orSkipped(inner, entry)) })],
+  ])('an adapter %s', async (_, replace) => {
+    const name = 'records its definitions, and halts at those of another machine';
+    expect(await failing(only(name, () => withMethods(create(), replace)))).toEqual([name]);
+  });
+
   it('a command reads a stream that is not state', async () => {
     const check = paying({}).find(({ name }) => name === NO_HISTORY);
     expect(await messageOf(check!)).toMatch(/reads events of the stream .* `streamsAsState`/);

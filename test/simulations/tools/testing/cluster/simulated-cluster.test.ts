@@ -1,3 +1,4 @@
+import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import {
@@ -76,7 +77,14 @@ describe('the simulation', () => {
     return withMethod(machine, 'applyBatch', (entries) => machine.applyBatch(entries.toReversed()).toReversed());
   }
 
+  /** Every third machine has an event type, which no command uses. */
+  function withOtherDefinitions(): () => Counters {
+    let count = 0;
+    return () => createCounters(undefined, ++count % 3 === 0 ? { events: { Added: t.strict({}) } } : {});
+  }
+
   it.each([
+    ['machines with other definitions', { create: withOtherDefinitions() }, 1, /other definitions .* event Added/],
     ['nodes that forget their votes', { broken: 'forgets its vote' }, 30, /are both leaders in term .*seed/],
     ['leaders that commit alone', { broken: 'commits alone' }, 5, /a different entry .*seed/],
     ['answers before a sync', { broken: 'answers before it has synced' }, 10, /a different entry .*seed/],

@@ -298,6 +298,23 @@ describe('a node that differs', () => {
 });
 
 describe('a cluster of bare machines', () => {
+  it('halts a node with other definitions, unless it has the recorded ones as `previous`', async () => {
+    const { cluster, open } = testCluster();
+    using bare = createFsm(v1);
+    for (const data of [...bare.setupEntries(), bare.encode('add', { id: 'a', name: 'web' })])
+      bare.apply({ index: cluster.append(data), term: 0, data });
+    const changed = { ...v1, idWindow: 5 };
+    const outcome = await open('n1', changed).then(async (node) => {
+      await expect.poll(() => node.status().state).toBe('halted');
+      await node.close();
+      return node.status().halted;
+    }, String);
+    expect(outcome).toContain('the option idWindow has changed');
+    const node = await open('n1', { ...changed, release: 2, previous: v1 });
+    await node.run('add', { id: 'b', name: 'db' });
+    expect(await idsOf(node)).toEqual(['a', 'b']);
+  });
+
   it.each([undefined, 'jobs'])('migrates to openNode with the same state hash (lineage %s)', async (lineage) => {
     const { cluster, open, errors } = testCluster({ hasFolders: true });
     const options = { ...v1, ...(lineage && { lineage }) };

@@ -1,0 +1,42 @@
+// The digests of a machine without a release. They are those of a release, divided so that each definition that can be
+// added node by node has a name of its own. They are stored data: see docs/internals/format.md.
+
+import type { IndexDefinition } from '../../codecs/definitions/index-definition.js';
+import type { TableDefinition } from '../../codecs/definitions/table.js';
+import { systemTable } from '../../codecs/schema/table-roles.js';
+import type { Shape } from '../../codecs/shapes/shape.js';
+import type { Digests } from '../../log/system-catalog/active-release.js';
+import { digestsOf, indexText, numberOf, type DigestedDefinitions, type DigestedSettings } from './active-release.js';
+import { RULES_DIGEST } from './recorded-rules.js';
+
+export function machineDigests({ tables, commands }: DigestedDefinitions, settings: DigestedSettings): Digests {
+  const inputs = Object.entries(commands).flatMap(([name, { codec, options }]) => {
+    const versions = Object.entries({ ...options.upcasts, [options.version ?? 1]: { codec } });
+    return versions.map(([version, input]) => [`${name}@${version}`, { ...input, options: { version: +version } }]);
+  });
+  const digests = { ...digestsOf({ tables, commands: Object.fromEntries(inputs) }, settings, isConstraint) };
+  // The switch records the rules.
+  delete digests[RULES_DIGEST];
+  for (const { table } of settings.references.all) if (Object.hasOwn(tables, table)) digests[`references.${table}`] = 1;
+  for (const [name, table] of settings.definitions) {
+    if (systemTable({ name, primaryKey: table.primaryKey }) !== undefined) continue;
+    for (const index of table.indexes)
+      if (!isConstraint(index, table)) digests[`index.${name}.${index.name}`] = numberOf(indexText(index));
+  }
+  return digests;
+}
+
+/** True for a definition that some machines may have before the others, as long as no entry uses it. */
+export function isAddition(name: string): boolean {
+  return ['command.', 'table.', 'index.'].some((kind) => name.startsWith(kind));
+}
+
+/** An index decides outcomes if it is unique, or refuses the rows that lack an optional field. */
+function isConstraint({ unique, sparse, named }: IndexDefinition, { shape }: TableDefinition): boolean {
+  return unique || (!sparse && named.some((field) => mayLack(shape, field)));
+}
+
+function mayLack(row: Shape, field: string): boolean {
+  if (row.kind === 'union') return row.branches.some((branch) => mayLack(branch, field));
+  return row.kind !== 'record' || row.fields.find(({ name }) => name === field)?.optional !== false;
+}

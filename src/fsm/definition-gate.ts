@@ -1,0 +1,125 @@
+// Keeps a machine without a release from applying entries under other definitions than its peers. Whether an entry is
+// skipped depends only on the log. A machine that cannot give an entry the same outcome as its peers halts.
+
+import { MemoirError } from '../core/facade.js';
+import {
+  conflictsBetween,
+  type DigestedDefinitions,
+  type MachineSetup,
+  type RecordedDefinitions,
+} from '../store/facade.js';
+import type { DecodedCommand } from './command-coder.js';
+import { decodeCommand } from './command-encoding.js';
+import type { CommandGuard } from './command-guard.js';
+import type { Invalid } from './invalid-entry.js';
+import { DEFINITIONS, type DefinitionsInput } from './setup.js';
+import type { Entry } from './types.js';
+
+const ADVICE =
+  'Restart it with the definitions of its peers. To change definitions, restore a snapshot, and propose the entry of ' +
+  'setupEntries({ redefine: true })';
+
+type Decoded = DecodedCommand | Invalid;
+type Handler = DecodedCommand['handler'];
+
+export class DefinitionGate {
+  readonly #setup: MachineSetup;
+  readonly #definitions: RecordedDefinitions;
+  readonly #guard: CommandGuard;
+
+  constructor(setup: MachineSetup, definitions: DigestedDefinitions, guard: CommandGuard) {
+    this.#setup = setup;
+    this.#definitions = setup.compareDefinitions(definitions);
+    this.#guard = guard;
+  }
+
+  /** The input of the setup entry; undefined if the log needs none. @param after set to replace the record */
+  unrecorded(after: number | undefined): DefinitionsInput | undefined {
+    const { own, current } = this.#definitions;
+    const isMissing = [...current.unshared].some((name) => after !== undefined || name in own);
+    return current.recorded === undefined || isMissing ? { digests: own, after } : undefined;
+  }
+
+  get differs(): boolean {
+    return this.#definitions.current.conflicts.length > 0;
+  }
+
+  /** @throws `SchemaIncompatible` if the definitions differ from the recorded ones */
+  check(method: string): void {
+    const { conflicts: reasons } = this.#definitions.current;
+    if (reasons.length === 0) return;
+    const message = `${method} is refused: ${problemOf(reasons)}. ${ADVICE}`;
+    throw new MemoirError('SchemaIncompatible', message, { reason: 'DefinitionsDiffer', reasons });
+  }
+
+  /** Returns the command of an entry, or why it cannot run. @param applied the index of the entry before it */
+  admit({ index, data }: Entry, command: Decoded, applied: number): Decoded {
+    const { recorded, conflicts, unshared } = this.#definitions.current;
+    if ('name' in command && command.name === DEFINITIONS) return this.#admitSetup(index, command, applied);
+    if (conflicts.length > 0) return halt(index, conflicts);
+    if (recorded === undefined || ('name' in command && unshared.size === 0)) return command;
+    const encoded = 'name' in command ? command : decodeCommand(data);
+    if (encoded === undefined) return command;
+    const input = `${encoded.name}@${encoded.version}`;
+    const isUnshared = unshared.has(`command.${input}`);
+    if (`command.${input}` in recorded) return isUnshared ? halt(index, [`the command ${input} is missing`]) : command;
+    // Built-in commands are not recorded.
+    if (encoded.name.startsWith('memoir.') && !isUnshared) return command;
+    return skip(`the log has not recorded the command ${input}. Propose the setupEntries() of a machine that has it`);
+  }
+
+  #admitSetup(index: number, command: DecodedCommand, applied: number): Decoded {
+    const { digests, after } = command.value as DefinitionsInput;
+    const { recorded, conflicts } = this.#definitions.current;
+    const refused = recorded === undefined || after !== undefined ? [] : conflictsBetween(recorded, digests);
+    let problem = refused.length > 0 ? `its proposer has other definitions: ${refused.join(', ')}` : undefined;
+    if (after !== undefined && after !== applied) problem = `it must follow entry ${after}, but follows ${applied}`;
+    if (!this.#setup.rules!.hasSwitched) problem = 'the log has older rules. Propose setupEntries({ upgrade: true })';
+    if (problem !== undefined) return conflicts.length > 0 ? halt(index, conflicts) : skip(problem);
+    const next = after === undefined ? { ...recorded, ...digests } : digests;
+    const removed = Object.keys(recorded ?? {}).filter((name) => !(name in next));
+    const own = this.#definitions.conflictsWith(next, removed);
+    return own.length > 0 ? halt(index, own) : command;
+  }
+
+  /** Makes a handler halt the machine if it uses a table or an index that only some machines have. */
+  watch(handler: Handler): Handler {
+    if (this.#definitions.current.unshared.size === 0) return handler;
+    return (tx, input, info) => this.#run(tx, () => handler(tx, input, info));
+  }
+
+  #run(tx: object, handler: () => unknown): unknown {
+    const { own, current } = this.#definitions;
+    const haltAt = (name: string | undefined): void => {
+      if (name === undefined) return;
+      const lacking = name in own ? 'the log has not recorded' : 'this machine lacks';
+      const advice = 'Use an addition only after all machines have it, and setupEntries() has recorded it';
+      throw this.#guard.haltForDefinition(`uses the ${name.replace('.', ' ')}, which ${lacking}`, advice);
+    };
+    for (const name of current.unshared)
+      if (name.startsWith('table.') && !(name in own))
+        Reflect.defineProperty(tx, name.slice('table.'.length), { get: () => haltAt(name), configurable: true });
+    try {
+      const result = handler();
+      haltAt(this.#definitions.unsharedUse());
+      return result;
+    } catch (error) {
+      haltAt(this.#definitions.unsharedUse(error));
+      throw error;
+    }
+  }
+}
+
+function skip(problem: string): Invalid {
+  return { problem, isHarmless: true };
+}
+
+function halt(index: number, reasons: readonly string[]): Invalid {
+  const problem = `entry ${index}: ${problemOf(reasons)}. The machine has halted. ${ADVICE}`;
+  const fields = { reason: 'DefinitionsDiffer', reasons, offset: index } as const;
+  return { problem, halt: new MemoirError('EntryInvalid', problem, fields) };
+}
+
+function problemOf(reasons: readonly string[]): string {
+  return `this machine has other definitions than its log: ${reasons.join(', ')}`;
+}
