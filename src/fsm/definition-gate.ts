@@ -4,7 +4,7 @@
 import { MemoirError } from '../core/facade.js';
 import {
   conflictsBetween,
-  type DigestedDefinitions,
+  type MachineDefinitions,
   type MachineSetup,
   type RecordedDefinitions,
 } from '../store/facade.js';
@@ -27,7 +27,7 @@ export class DefinitionGate {
   readonly #definitions: RecordedDefinitions;
   readonly #guard: CommandGuard;
 
-  constructor(setup: MachineSetup, definitions: DigestedDefinitions, guard: CommandGuard) {
+  constructor(setup: MachineSetup, definitions: MachineDefinitions, guard: CommandGuard) {
     this.#setup = setup;
     this.#definitions = setup.compareDefinitions(definitions);
     this.#guard = guard;

@@ -97,14 +97,17 @@ export function planMachine(options: MachineOptions, hosting: Hosting | undefine
     const writeSets = hosting && new WriteSets(store, setTime);
     const own = commands as Readonly<Record<string, AnyCommand>>;
     const all = { ...own, ...setupCommands(setup), ...(hosting && nodeCommands(setup)) };
-    const gate = isActive ? undefined : new DefinitionGate(setup, { tables: options.tables, commands: own }, guard);
+    const codec = options.codec ?? json;
+    const gate = isActive
+      ? undefined
+      : new DefinitionGate(setup, { tables: options.tables, commands: own, codec }, guard);
     const applier = new EntryApplier({
       store,
       guard,
       gate,
       setup,
       commands: new Map(Object.entries(all)),
-      codec: options.codec ?? json,
+      codec,
       recorder:
         isActive && record !== undefined && record !== false ? new EntryRecorder(own, record, setup.hosted) : undefined,
       onInvalid: onInvalid ?? 'halt',

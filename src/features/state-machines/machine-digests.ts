@@ -3,18 +3,29 @@
 
 import type { IndexDefinition } from '../../codecs/definitions/index-definition.js';
 import type { TableDefinition } from '../../codecs/definitions/table.js';
+import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
 import { systemTable } from '../../codecs/schema/table-roles.js';
 import type { Shape } from '../../codecs/shapes/shape.js';
 import type { Digests } from '../../log/system-catalog/active-release.js';
 import { digestsOf, indexText, numberOf, type DigestedDefinitions, type DigestedSettings } from './active-release.js';
 import { RULES_DIGEST } from './recorded-rules.js';
 
-export function machineDigests({ tables, commands }: DigestedDefinitions, settings: DigestedSettings): Digests {
+export interface MachineDefinitions extends DigestedDefinitions {
+  /** The codec of the entries. On a node, that of the store is the one of its folder. */
+  readonly codec: ByteCodec;
+}
+
+export function machineDigests(
+  { tables, commands, codec: entryCodec }: MachineDefinitions,
+  settings: DigestedSettings,
+): Digests {
   const inputs = Object.entries(commands).flatMap(([name, { codec, options }]) => {
     const versions = Object.entries({ ...options.upcasts, [options.version ?? 1]: { codec } });
     return versions.map(([version, input]) => [`${name}@${version}`, { ...input, options: { version: +version } }]);
   });
-  const digests = { ...digestsOf({ tables, commands: Object.fromEntries(inputs) }, settings, isConstraint) };
+  const digests = {
+    ...digestsOf({ tables, commands: Object.fromEntries(inputs) }, { ...settings, codec: entryCodec }, isConstraint),
+  };
   // The switch records the rules.
   delete digests[RULES_DIGEST];
   for (const { table } of settings.references.all) if (Object.hasOwn(tables, table)) digests[`references.${table}`] = 1;

@@ -4,9 +4,9 @@
 import type { Digests } from '../../log/system-catalog/active-release.js';
 import { definitionsIn } from '../../log/system-catalog/definitions.js';
 import { MemoirError } from '../../platform/errors.js';
-import { differences, type DigestedDefinitions } from './active-release.js';
+import { differences } from './active-release.js';
 import type { HostedParts } from './hosted-state.js';
-import { isAddition, machineDigests } from './machine-digests.js';
+import { isAddition, machineDigests, type MachineDefinitions } from './machine-digests.js';
 
 export interface Comparison {
   /** Undefined before the first setup entry. */
@@ -19,11 +19,11 @@ export interface Comparison {
 
 export class RecordedDefinitions {
   readonly #parts: HostedParts;
-  readonly #definitions: DigestedDefinitions;
+  readonly #definitions: MachineDefinitions;
   #own: Digests | undefined;
   #compared: { readonly value: Comparison; readonly of: unknown } | undefined;
 
-  constructor(parts: HostedParts, definitions: DigestedDefinitions) {
+  constructor(parts: HostedParts, definitions: MachineDefinitions) {
     this.#parts = parts;
     this.#definitions = definitions;
   }
