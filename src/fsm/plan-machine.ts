@@ -17,6 +17,7 @@ import {
   refuseDropAll,
   STORE_OPTIONS,
   WriteSets,
+  type MachineDefinitions,
   type MachineSettings,
   type MachineSetup,
   type Store,
@@ -59,6 +60,9 @@ export interface MachinePlan {
   readonly complete: (store: Store<Tables>) => ReplicatedFsm;
 }
 
+const STORE_DEFAULTS = { idWindow: 1, drop: DROP_UNDEFINED } as const;
+const STORE_FIXED = { expiry: 'transactions', timers: 'manual' } as const;
+
 /** @throws `DefinitionInvalid` */
 export function planMachine(options: MachineOptions, hosting: Hosting | undefined): MachinePlan {
   checkOptions(options, hosting !== undefined);
@@ -80,15 +84,13 @@ export function planMachine(options: MachineOptions, hosting: Hosting | undefine
     attach: (given) => void (attached = given),
   };
   const storeOptions = {
-    idWindow: 1,
-    drop: DROP_UNDEFINED,
+    ...STORE_DEFAULTS,
     ...rest,
     ...(isActive && effects !== undefined && { effects }),
     ...unguardedOnError(options),
     stateHash: options.stateHash ?? true,
     clock: () => now,
-    expiry: 'transactions',
-    timers: 'manual',
+    ...STORE_FIXED,
     [MACHINE]: machine,
   } as const;
   const complete = (store: Store<Tables>): ReplicatedFsm => {
@@ -97,17 +99,14 @@ export function planMachine(options: MachineOptions, hosting: Hosting | undefine
     const writeSets = hosting && new WriteSets(store, setTime);
     const own = commands as Readonly<Record<string, AnyCommand>>;
     const all = { ...own, ...setupCommands(setup), ...(hosting && nodeCommands(setup)) };
-    const codec = options.codec ?? json;
-    const gate = isActive
-      ? undefined
-      : new DefinitionGate(setup, { tables: options.tables, commands: own, codec }, guard);
+    const gate = isActive ? undefined : new DefinitionGate(setup, digestedBy(options), guard);
     const applier = new EntryApplier({
       store,
       guard,
       gate,
       setup,
       commands: new Map(Object.entries(all)),
-      codec,
+      codec: options.codec ?? json,
       recorder:
         isActive && record !== undefined && record !== false ? new EntryRecorder(own, record, setup.hosted) : undefined,
       onInvalid: onInvalid ?? 'halt',
@@ -119,19 +118,13 @@ export function planMachine(options: MachineOptions, hosting: Hosting | undefine
       setTime,
       writeSets,
     });
-    const commandNames = Object.keys(commands);
-    // A node converts snapshots on machines that differ, and records its definitions in releases.
-    return new ReplicatedFsm({
-      store,
-      applier,
-      guard,
-      setup,
-      writeSets,
-      commandNames,
-      gate: hosting ? undefined : gate,
-    });
+    return new ReplicatedFsm({ store, applier, guard, gate, setup, writeSets, commandNames: Object.keys(commands) });
   };
   return { storeOptions, complete };
+}
+
+function digestedBy({ tables, commands, codec = json }: MachineOptions): MachineDefinitions {
+  return { tables, commands: commands as Readonly<Record<string, AnyCommand>>, codec };
 }
 
 function nodeCommands(setup: MachineSetup) {

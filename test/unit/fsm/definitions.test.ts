@@ -20,10 +20,14 @@ const notes = table(Note, { primaryKey: 'id' });
 const command = commandOn({ jobs, notes });
 const add = command(Job, (tx, job) => void tx.jobs.insert(job));
 const note = command(Note, (tx, row) => void tx.notes.insert(row));
-const addV2 = command(Job.extend({ rank: z.number() }), (tx, { rank: _, ...job }) => void tx.jobs.insert(job), {
-  version: 2,
-  upcasts: { 1: { codec: Job, to: (job: z.infer<typeof Job>) => ({ ...job, rank: 0 }) } },
-});
+const addV2 = command(
+  Job.extend({ rank: z.number() }),
+  (tx, { id, kind }) => void tx.jobs.insert({ id, kind, owner: 'ada' }),
+  {
+    version: 2,
+    upcasts: { 1: { codec: Job, to: (job: z.infer<typeof Job>) => ({ ...job, rank: 0 }) } },
+  },
+);
 const kinds = (version: number) =>
   projection({
     name: 'kinds',
@@ -186,7 +190,7 @@ describe('the entry that replaces the definitions', () => {
     expect(log.lead(next, { redefine: true })).toEqual(['accepted']);
     log.append(log.entries.at(-1)!.data);
     expect(log.catchUp(next)).toMatchObject({ status: 'skipped' });
-    expect(next.store.now()['kinds']!.get('j2 2' as never)).toEqual({ id: 'j2 2' });
+    expect(next.store.now()['kinds']!.get('j2 2')).toEqual({ id: 'j2 2' });
   });
 
   it.each<Changes>([{ drop: ['notes'] }, { tables: { memos: table(Note, { primaryKey: 'id', aliases: ['notes'] }) } }])(
