@@ -74,6 +74,15 @@ export class CommandGuard {
     );
     return this.#error;
   }
+
+  /** Like `halt`, for a command that uses a definition which only some machines have. */
+  haltForDefinition(definition: string): MemoirError {
+    const message =
+      `entry ${this.#index}: the command ${this.#name} uses the ${definition}, which the log has not recorded. The ` +
+      'machine has halted: run it without that addition until it has passed this entry';
+    this.#error ??= new MemoirError('EntryInvalid', message, { reason: 'DefinitionsDiffer', offset: this.#index });
+    return this.#error;
+  }
 }
 
 /** Detects V8's error for a failed `ArrayBuffer` allocation. A full heap ends the process instead of throwing. */

@@ -18,12 +18,14 @@ import {
   refuseDropAll,
   STORE_OPTIONS,
   WriteSets,
+  type MachineDefinitions,
   type MachineSettings,
   type MachineSetup,
   type Store,
   type StoreOptions,
 } from '../store/facade.js';
 import { CommandGuard } from './command-guard.js';
+import { DefinitionGate } from './definition-gate.js';
 import type { AnyFsmOptions } from './fsm-options.js';
 import { EntryApplier } from './entry-applier.js';
 import { OUTBOX, outboxCommand } from './outbox-command.js';
@@ -58,6 +60,9 @@ export interface MachinePlan {
   readonly complete: (store: Store<Tables>) => ReplicatedFsm;
 }
 
+const STORE_DEFAULTS = { idWindow: 1, drop: DROP_UNDEFINED } as const;
+const STORE_FIXED = { expiry: 'transactions', timers: 'manual' } as const;
+
 /** @throws `DefinitionInvalid` */
 export function planMachine(options: MachineOptions, hosting: Hosting | undefined): MachinePlan {
   checkOptions(options, hosting !== undefined);
@@ -80,16 +85,14 @@ export function planMachine(options: MachineOptions, hosting: Hosting | undefine
     attach: (given) => void (attached = given),
   };
   const storeOptions = {
-    idWindow: 1,
-    drop: DROP_UNDEFINED,
+    ...STORE_DEFAULTS,
     ...rest,
     commands,
     ...(isActive && effects !== undefined && { effects }),
     ...unguardedOnError(options),
     stateHash: options.stateHash ?? true,
     clock: () => now,
-    expiry: 'transactions',
-    timers: 'manual',
+    ...STORE_FIXED,
     [MACHINE]: machine,
   } as const;
   const complete = (store: Store<Tables>): ReplicatedFsm => {
@@ -97,9 +100,11 @@ export function planMachine(options: MachineOptions, hosting: Hosting | undefine
     const setTime = (at: number): void => void (now = at);
     const writeSets = hosting && new WriteSets(store, setTime);
     const own = commands as Readonly<Record<string, AnyCommand>>;
+    const gate = isActive ? undefined : new DefinitionGate(setup, digestedBy(options), guard, onInvalid === 'skip');
     const applier = new EntryApplier({
       store,
       guard,
+      gate,
       setup,
       commands: withBuiltInCommands(own, setup, hosting),
       codec: options.codec ?? json,
@@ -116,13 +121,17 @@ export function planMachine(options: MachineOptions, hosting: Hosting | undefine
       setTime,
       writeSets,
     });
-    return new ReplicatedFsm({ store, applier, guard, setup, writeSets, commandNames: Object.keys(commands) });
+    return new ReplicatedFsm({ store, applier, guard, gate, setup, writeSets, commandNames: Object.keys(commands) });
   };
   return { storeOptions, complete };
 }
 
 function withBuiltInCommands(own: Readonly<Record<string, AnyCommand>>, setup: MachineSetup, hosting?: Hosting) {
   return new Map(Object.entries({ ...own, ...setupCommands(setup), ...(hosting && nodeCommands(setup)) }));
+}
+
+function digestedBy({ tables, commands, codec = json }: MachineOptions): MachineDefinitions {
+  return { tables, commands: commands as Readonly<Record<string, AnyCommand>>, codec };
 }
 
 function nodeCommands(setup: MachineSetup) {

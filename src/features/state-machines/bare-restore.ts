@@ -3,6 +3,7 @@
 // rows. A backup first gets its new lineage, and a record of the old one.
 
 import { NO_EVENTS } from '../../log/format/batch-coder.js';
+import { withoutDefinitions } from '../../log/system-catalog/definitions.js';
 import { erasedEnds } from '../../log/system-catalog/erased-lineages.js';
 import { recoveredLineages, recoverySequences } from '../../log/system-catalog/recoveries.js';
 import { rulesVersionIn } from '../../log/system-catalog/rules.js';
@@ -63,7 +64,8 @@ function beginLog({ log, metadata }: Parts, loaded: LoadedState, earlier: string
   const used = [...historyOf(earlier, sequences), ...(log.head > 0 ? historyOf(log.lineage, metadata.settings) : [])];
   if (used.includes(next))
     throw new MemoirError('OptionInvalid', `the lineage ${show(next)} was used before: give restoreBackup a new one`);
-  loaded.sequences = new Map([...sequences, ...Object.entries(recoverySequences(earlier, offset))]);
+  // The new cluster records its own definitions.
+  loaded.sequences = new Map([...withoutDefinitions(sequences), ...Object.entries(recoverySequences(earlier, offset))]);
   // The id of a batch is its index, so a remembered one would make the store ignore an entry of the new log.
   const id = { id: '0', offset, at };
   loaded.ids.splice(0, Infinity, id);

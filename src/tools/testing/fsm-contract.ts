@@ -45,7 +45,8 @@ export interface Check {
  * Checks that your state machine is deterministic, so that all nodes of a cluster agree. The same log must lead to the
  * same answers and states at any time, in batches, with repeated entries, with gaps, from snapshots, and without
  * history. A snapshot must have the state of its index, and a restore must replace everything, or refuse a foreign
- * snapshot. A backup must start a new log, an id must run once, and invalid bytes must do no harm.
+ * snapshot. A backup must start a new log, an id must run once, other definitions must halt the machine, and invalid
+ * bytes must do no harm.
  *
  * Each log begins with the machine's `setupEntries()`, and states are compared by their hashes. It needs fast-check 4
  * or 5, but no test runner: each check is a name and a function.
@@ -112,6 +113,7 @@ export function fsmContract<S extends Tables, C extends Commands<S, E>, E extend
     check('runs a command with an id once', (log) => checks.runsIdsOnce(log)),
     check('refuses the snapshot of another machine', async (log) => checks.refusesForeignSnapshots(log)),
     check('starts a new cluster from a backup', async (log) => checks.startsFromBackup(log)),
+    check('records its definitions, and halts at those of another machine', () => checks.comparesDefinitions()),
     check('handles invalid bytes deterministically', (log) => checks.handlesInvalidBytes(log)),
     ...(otherProcess === undefined ? [] : [inOtherProcess(otherProcess)]),
   ];

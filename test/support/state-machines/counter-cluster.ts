@@ -17,10 +17,11 @@ const tables = { counters: table(t.strict({ key: t.string, n: t.number }), { pri
 const command = commandOn(tables);
 
 /** @param fault returns a number that is added to each written one, to test the simulation */
-export function createCounters(fault: () => number = () => 0, lineage = 'counters') {
+export function createCounters(fault: () => number = () => 0, options = {}) {
   return createFsm({
     tables: { ...tables, ...sessionTables() },
-    lineage,
+    lineage: 'counters',
+    ...options,
     mode: 'production',
     history: { batches: 50 },
     keep: { batches: 50 },

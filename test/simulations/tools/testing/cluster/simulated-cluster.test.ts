@@ -1,3 +1,4 @@
+import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import {
@@ -88,6 +89,12 @@ describe('the simulation', () => {
     return withMethod(machine, 'applyBatch', (entries) => machine.applyBatch(entries.toReversed()).toReversed());
   }
 
+  /** Every third machine has an event type, which no command uses. */
+  function withOtherDefinitions(): () => Counters {
+    let count = 0;
+    return () => createCounters(undefined, ++count % 3 === 0 ? { events: { Added: t.strict({}) } } : {});
+  }
+
   /** Ignores the error that halts an impure machine. */
   function withIgnoredHalts(): Counters {
     const machine = createCounters(() => Math.random());
@@ -103,7 +110,7 @@ describe('the simulation', () => {
 
   function withOwnLineages(): () => Counters {
     let count = 0;
-    return () => createCounters(undefined, `lineage-${count++}`);
+    return () => createCounters(undefined, { lineage: `lineage-${count++}` });
   }
 
   const exceptOnN2 = async (machine: Counters, node: string) => (node === 'n2' ? undefined : loadBackup(machine));
@@ -113,6 +120,7 @@ describe('the simulation', () => {
     ['an adapter that ignores a halt', { create: withIgnoredHalts }, 1, /without applying entry .*seed/],
     ['machines with different lineages', { create: withOwnLineages() }, 3, /does not descend .*seed/],
     ['a machine that lacks the backup', { initialize: exceptOnN2 }, 1, /n2 answered entry .*seed/],
+    ['machines with other definitions', { create: withOtherDefinitions() }, 1, /other definitions .* event Added/],
     ['nodes that forget their votes', { broken: 'forgets its vote' }, 30, /are both leaders in term .*seed/],
     ['leaders that commit alone', { broken: 'commits alone' }, 5, /a different entry .*seed/],
     ['answers before a sync', { broken: 'answers before it has synced' }, 10, /a different entry .*seed/],
