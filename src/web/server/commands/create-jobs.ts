@@ -146,7 +146,7 @@ function readMissing(command: ServedCommand, version: number): CheckedInput {
 
 const TEXT_MAX = 1000;
 
-/** The refusal for an invalid input. A queue stores it, so it omits details of a command with secret or personal fields. */
+/** The refusal for an invalid input. A queue stores it, so it omits details if a field is secret or personal. */
 function invalidInput({ code, message, path = '' }: MemoirError, command: ServedCommand): Refusal {
   const hidesValues = command.hasSecrets || command.hasPersonalFields;
   const shorten = (text: string): string => text.slice(0, TEXT_MAX).toWellFormed();
