@@ -20,6 +20,8 @@ export const replays = feature({
   name: 'replays',
   start(world, tookEffect) {
     const { model, transactions } = world;
+    /** The last erasure that could not fold a projection again. A replay of earlier batches gives it other rows. */
+    let searchedAt = 0;
 
     /** Without commands, all batches are merged. */
     async function replayTo(parent: Store, fork: Store, to: number, hasCommands: boolean): Promise<void> {
@@ -51,13 +53,16 @@ export const replays = feature({
     }
 
     return {
+      onErased({ searched }) {
+        if (searched.length > 0) searchedAt = world.writer.head;
+      },
       steps: {
         replay: step({
           weight: 2,
           draw: (random) => ({ back: random.between(1, 16), ofReader: random.bool(0.6), later: random.between(0, 6) }),
           async run({ back, ofReader, later }) {
             const parent = ofReader ? world.reader : world.writer;
-            const at = Math.max(model.head - back, world.oldestCertain(parent) - 1, world.constrainedAt);
+            const at = Math.max(model.head - back, world.oldestCertain(parent) - 1, world.constrainedAt, searchedAt);
             const fork = await forkAt(world, parent, at);
             if (fork === undefined) return;
             // Up to there, the same handlers found other rows or definitions.
