@@ -3,16 +3,8 @@
  * into stock, and a charge that succeeds after that is refunded. docs/changes/timers.md explains it.
  */
 import * as t from 'io-ts';
-import {
-  effects,
-  openStore,
-  schedule,
-  table,
-  unschedule,
-  type DurableStore,
-  type OpenOptions,
-  type Transaction,
-} from 'memoir';
+import { effects, openStore, schedule, table, unschedule, type OpenOptions } from 'memoir';
+import { commandOn, Rejection, sessionTables } from 'memoir/commands';
 
 export const PAYMENT_MS = 15 * 60_000;
 
@@ -21,16 +13,13 @@ const Status = t.keyof({ waiting: null, paid: null, cancelled: null, refunding: 
 const tables = {
   stock: table(t.strict({ item: t.string, count: t.Int }), { primaryKey: 'item' }),
   orders: table(t.strict({ id: t.string, item: t.string, status: Status }), { primaryKey: 'id' }),
+  ...sessionTables(),
 };
 
 const events = {
   PaymentRequested: t.strict({ order: t.string, cents: t.Int }),
-  PaymentOverdue: t.strict({ order: t.string }),
   RefundRequested: t.strict({ order: t.string }),
 };
-
-export type Checkout = DurableStore<typeof tables, typeof events>;
-type Tx = Transaction<typeof tables, typeof events>;
 
 /** A payment provider. A call with a key that it has seen does nothing, and gets the first answer. */
 export interface Payments {
@@ -38,17 +27,23 @@ export interface Payments {
   refund(order: string, key: string): Promise<void>;
 }
 
-/** Starts the saga. */
-export function placeOrder(tx: Tx, order: string, item: string, cents: number): void {
-  const { count } = tx.stock.getOrThrow(item);
-  if (count === 0) throw new Error(`${item} is sold out`);
-  tx.stock.update(item, { count: count - 1 });
-  tx.orders.insert({ id: order, item, status: 'waiting' });
-  tx.emit('PaymentRequested', { order, cents });
-  schedule(tx, 'PaymentOverdue', { order }, { at: tx.at + PAYMENT_MS, key: `pay-${order}` });
-}
+const command = commandOn(tables, events);
+const Order = t.strict({ order: t.string });
 
-function recordCharge(tx: Tx, order: string): void {
+/** Starts the saga. */
+const placeOrder = command(
+  t.strict({ order: t.string, item: t.string, cents: t.Int }),
+  (tx, { order, item, cents }) => {
+    const { count } = tx.stock.getOrThrow(item);
+    if (count === 0) throw new Rejection('SoldOut', `${item} is sold out`);
+    tx.stock.update(item, { count: count - 1 });
+    tx.orders.insert({ id: order, item, status: 'waiting' });
+    tx.emit('PaymentRequested', { order, cents });
+    schedule(tx, cancel, { order }, { at: tx.at + PAYMENT_MS, key: `pay-${order}` });
+  },
+);
+
+const recordCharge = command(Order, (tx, { order }) => {
   const { status } = tx.orders.getOrThrow(order);
   if (status === 'waiting') {
     tx.orders.update(order, { status: 'paid' });
@@ -57,52 +52,41 @@ function recordCharge(tx: Tx, order: string): void {
     tx.orders.update(order, { status: 'refunding' });
     tx.emit('RefundRequested', { order });
   }
-}
+});
 
-function cancel(tx: Tx, order: string): void {
+const cancel = command(Order, (tx, { order }) => {
   const { status, item } = tx.orders.getOrThrow(order);
-  // The charge can be recorded after the timer has fired, and before its effect runs.
+  // The provider can decline a charge after the timer has cancelled the order.
   if (status !== 'waiting') return;
   tx.orders.update(order, { status: 'cancelled' });
   tx.stock.update(item, (stock) => ({ ...stock, count: stock.count + 1 }));
   unschedule(tx, `pay-${order}`);
-}
+});
+
+const recordRefund = command(Order, (tx, { order }) => void tx.orders.update(order, { status: 'refunded' }));
+
+const commands = { placeOrder, recordCharge, cancel, recordRefund };
 
 /** Opens the store, which continues all sagas where its log has left them. */
 export function openCheckout(
   payments: Payments,
   options: Pick<OpenOptions<typeof tables>, 'log' | 'environment' | 'clock' | 'timers'>,
-): Promise<Checkout> {
-  // After a crash, a handler runs again with the same key. As the id, the key makes its transaction run once.
-  const once = async (key: string, body: (tx: Tx) => unknown): Promise<void> => {
-    const store = await opening;
-    await store.transact(body, { id: key });
-  };
+) {
+  // After a crash, a handler runs again with the same key. As the id, the key makes its command run once.
   const provider = effects({
     name: 'provider',
     events,
     on: {
-      async PaymentRequested({ data: { order, cents } }, { key }) {
+      async PaymentRequested({ data: { order, cents } }, { key }): Promise<void> {
         const answer = await payments.charge(order, cents, key);
-        await once(key, (tx) => (answer === 'charged' ? recordCharge(tx, order) : cancel(tx, order)));
+        await (await opening).run(answer === 'charged' ? 'recordCharge' : 'cancel', { order }, { id: key });
       },
-      async RefundRequested({ data: { order } }, { key }) {
+      async RefundRequested({ data: { order } }, { key }): Promise<void> {
         await payments.refund(order, key);
-        await once(key, (tx) => tx.orders.update(order, { status: 'refunded' }));
+        await (await opening).run('recordRefund', { order }, { id: key });
       },
     },
   });
-  // An effect of its own: calls to a provider that hangs can use up the `concurrency` of the other one.
-  const timeouts = effects({
-    name: 'timeouts',
-    events,
-    on: { PaymentOverdue: ({ data }, { key }) => once(key, (tx) => cancel(tx, data.order)) },
-  });
-  const opening: Promise<Checkout> = openStore({
-    ...options,
-    tables,
-    events,
-    effects: [provider, timeouts],
-  });
+  const opening = openStore({ ...options, tables, events, commands, effects: [provider] });
   return opening;
 }

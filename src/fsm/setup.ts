@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 
 import type { Codec, Tables, Transaction } from '../core/facade.js';
-import type { Command } from '../features/commands/command-types.js';
+import type { Command, EntryInfo } from '../features/commands/command-types.js';
 import type { MachineSetup } from '../store/facade.js';
 import { type Firing } from '../store/facade.js';
 
@@ -43,7 +43,7 @@ export const SETUP_COMMANDS: readonly string[] = [SETTINGS, OLDER_EVENTS, FIRE_T
 
 /** The commands that every state machine has. */
 export function setupCommands(setup: MachineSetup): Readonly<Record<string, Command<Tables, never, unknown>>> {
-  const command = <I>(codec: Codec, handler: (tx: Transaction<Tables>, input: I) => void) => ({
+  const command = <I>(codec: Codec, handler: (tx: Transaction<Tables>, input: I, entry: EntryInfo) => void) => ({
     codec,
     handler,
     options: {},
@@ -51,7 +51,7 @@ export function setupCommands(setup: MachineSetup): Readonly<Record<string, Comm
   return {
     [SETTINGS]: command<Settings>(Settings, (tx, settings) => setup.recordSettings(tx, settings)),
     [OLDER_EVENTS]: command<Portion>(Portion, (tx, { streams }) => setup.addOlderEvents(tx, streams)),
-    [FIRE_TIMER]: command<Firing>(FiringCodec, (tx, firing) => setup.timers.fire(tx, firing)),
+    [FIRE_TIMER]: command<Firing>(FiringCodec, (tx, firing, entry) => setup.timers.fire(tx, firing, entry)),
     // `RuleSwitch` acts on its name.
     [SWITCH_RULES]: command<null>(t.null, () => {}),
   };

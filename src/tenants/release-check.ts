@@ -164,7 +164,7 @@ async function checkState(settings: FullSettings, log: FollowedLog): Promise<voi
   await checkNewRelease(parts, log);
 }
 
-/** A text for each effect handler, version of an event type and function in `repeats`. */
+/** A text for each effect handler, version of an event type and function in `repeats`, and one for all commands. */
 function needsOfWork({ handlers = [], events = [], repeats }: ListedRelease): readonly string[] {
   return [...handlers, ...events.map(({ name, version }) => [name, version]), ...repeats].map((one) =>
     JSON.stringify(one),

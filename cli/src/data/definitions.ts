@@ -64,7 +64,7 @@ export const OWN_LIBRARY: Library = {
 const NAMES = ['tables', 'events', 'projections', 'migrate', 'projectionPast'] as const;
 const NAMES_TO_WRITE = ['upgrades', 'limits', 'rowBytesMax'] as const;
 /** The other options that decide how a release opens a log, and whether it can fire its timers. */
-const NAMES_TO_PLAN = ['drop', 'retired', 'effects', 'streamsAsState', 'repeats'] as const;
+const NAMES_TO_PLAN = ['drop', 'retired', 'effects', 'streamsAsState', 'repeats', 'commands'] as const;
 /** Exports that look like options, but that no store takes. Other unknown exports belong to the program. */
 const UNKNOWN_OPTIONS = [
   'edition',

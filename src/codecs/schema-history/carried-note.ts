@@ -1,4 +1,4 @@
-// Projections and `repeats` are no part of the schema history. So each writer's note carries on what a later release
+// Projections, commands and `repeats` are no part of the schema history. So each writer's note carries on what a later release
 // has to know about them.
 
 import type { WriterNote } from '../schema/writer-note.js';
@@ -7,6 +7,9 @@ import type { Definitions, FoldingProjection } from './release-recorder.js';
 import type { Releases } from './releases.js';
 import { rootIdOf } from './resolved-definition.js';
 import { findIdentity, hasName, type Identity } from './schema-history.js';
+
+/** Among the names of a release's `repeats`, this prefix marks the digest of its commands. */
+export const COMMANDS_NOTE = 'memoir.commands:';
 
 /** The note that a store writes: that of its own release, and what it carries on. */
 export function writerNoteOf(releases: Releases): WriterNote | undefined {
@@ -38,7 +41,9 @@ export function writerNoteOf(releases: Releases): WriterNote | undefined {
     }),
   ].filter((one) => one[2].length > 0);
   const ownRepeats = repeats === undefined || hasSeenRepeats(releases) === true ? [] : [repeats];
-  const allRepeats = [...(previous?.repeats ?? []), ...ownRepeats];
+  // An earlier release that could not have timers has recorded nothing. A rollback to it must not count as new.
+  const earlier = previous?.repeats ?? (previous !== undefined && hasCommands(repeats) ? [[]] : []);
+  const allRepeats = [...earlier, ...ownRepeats];
   return (
     writer && {
       ...writer,
@@ -50,10 +55,15 @@ export function writerNoteOf(releases: Releases): WriterNote | undefined {
   );
 }
 
-/** True if a release with the same names in `repeats` has opened the log. Undefined if the log does not say. */
+/** True if a release with the same `repeats` and commands has opened the log. Undefined if the log does not say. */
 export function hasSeenRepeats({ own, found }: Releases): boolean | undefined {
-  if (own.events === undefined) return true;
-  return found.newest?.writer?.repeats?.some((one) => JSON.stringify(one) === JSON.stringify(own.repeats ?? []));
+  const seen = found.newest?.writer?.repeats;
+  if (own.events === undefined && ![own.repeats, ...(seen ?? [])].some(hasCommands)) return true;
+  return seen?.some((one) => JSON.stringify(one) === JSON.stringify(own.repeats ?? []));
+}
+
+function hasCommands(repeats: readonly string[] | undefined): boolean {
+  return repeats?.at(-1)?.startsWith(COMMANDS_NOTE) === true;
 }
 
 /** The names of the retired or dropped event types that the stored rows of a projection's version have folded. */

@@ -35,16 +35,15 @@ export interface ListedRelease extends DescribedRelease {
 export interface ReleaseSettings {
   readonly releases: Releases | undefined;
   readonly upgrades: readonly { readonly name: string; readonly reads: readonly string[] }[];
-  readonly repeats: ReadonlyMap<string, unknown>;
   readonly definitions: ReadonlyMap<string, { readonly expires: string | undefined }>;
 }
 
-export function describeRelease({ releases, upgrades, repeats, definitions }: ReleaseSettings): DescribedRelease {
+export function describeRelease({ releases, upgrades, definitions }: ReleaseSettings): DescribedRelease {
   return {
     ...releases!.own,
     upgrades: upgrades.map(({ name }) => name),
     reads: upgrades.map(({ reads }) => reads),
-    repeats: [...repeats.keys()].sort(),
+    repeats: releases!.own.repeats ?? [],
     expires: [...definitions]
       .flatMap(([name, { expires }]) => (expires === undefined ? [] : `${name}.${expires}`))
       .sort(),

@@ -19,7 +19,7 @@ export interface OldEvents {
    * @param onSize gets an estimate of the memory of all loaded events while it grows, and can throw to end the load
    * @throws (rejects) `WaitAborted`, `LineageChanged`, and the errors of the log
    */
-  load(stream: string, signal: Abort, onSize: (bytes: number) => void): Promise<void>;
+  load(stream: string, signal: Abort | undefined, onSize: (bytes: number) => void): Promise<void>;
   release(): void;
 }
 
@@ -50,7 +50,7 @@ class LoadedStreams implements OldEvents {
     });
   }
 
-  load(stream: string, signal: Abort, onSize: (bytes: number) => void): Promise<void> {
+  load(stream: string, signal: Abort | undefined, onSize: (bytes: number) => void): Promise<void> {
     return new SlicedRead(this.#parts, signal).run((pacer) => this.#load(stream, pacer, onSize));
   }
 

@@ -24,6 +24,8 @@ export interface ForkLink<Parts = EncodingParts> {
   readonly sequencesAtOrigin: ReadonlyMap<string, number>;
   /** True once the fork has tried to fire a timer by its own clock. A replay only repeats the parent's firings. */
   hasFiredTimers: boolean;
+  /** True if one of those timers had a command. */
+  hasRunTimerCommands: boolean;
   /** Set once the fork's clock was advanced. */
   lookAhead?: LookAhead;
   /** The warnings from all replays onto this fork. */

@@ -29,6 +29,14 @@ export function firedTimersError(): MemoirError {
   return new MemoirError('OptionInvalid', message, { path: 'timers' });
 }
 
+/** The error for merging a fork whose rows include the writes of a timer's command, which the parent runs too. */
+export function timerCommandsError(): MemoirError {
+  const message =
+    'a fork that has run the command of a timer cannot be merged, because its parent would run that again: repeat ' +
+    'the work in a new fork, and call `advanceTo` only in a fork of that';
+  return new MemoirError('OptionInvalid', message, { path: 'timers' });
+}
+
 /** False for a timer that a replay has set again as it was. */
 export function changesTimer({ before, after }: TheirChange): boolean {
   return !before || !after || changedFields(before, after).some((field) => !TIMERS_ROLE.localFields.includes(field));

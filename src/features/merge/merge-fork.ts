@@ -13,7 +13,7 @@ import { checkDefinitions } from './check-definitions.js';
 import type { MergeParts } from './expired-rows.js';
 import { readFork } from './fork-changes.js';
 import { FORK_LINK, type ForkChanges, type ForkLink, type HasForkLink } from './fork-link.js';
-import { changesTimer, firedTimersError, renumberTimers } from './fork-timers.js';
+import { changesTimer, firedTimersError, renumberTimers, timerCommandsError } from './fork-timers.js';
 import { afterLaterBatches } from './later-batches.js';
 import { MergeAttempts } from './merge-attempts.js';
 import { mergeSettings, type AnyMergeOptions, type MergeSettings } from './merge-settings.js';
@@ -61,6 +61,7 @@ async function runMerge(call: MergeCall, writer: StoreWriter): Promise<unknown> 
   if (catchUp) checkCatchUp(link);
   const withEvents = events !== false && link.parts.settings.events.size > 0;
   const theirs = mergeable(link, await readFork(link, { origin, withEvents, signal }));
+  if (link.hasRunTimerCommands) throw timerCommandsError();
   if (timers === true && link.hasFiredTimers) throw firedTimersError();
   const run = (all: ForkChanges, through: Pick<StoreWriter, 'transact'>): unknown => {
     const merge = mergeOf(call, all);

@@ -1,10 +1,19 @@
 import type { Meta } from '../../log/batch.js';
 import { PublicTransaction } from '../../txn/transaction.js';
+import type { EntryInfo } from '../commands/command-types.js';
 import { LEFT_PREFIX } from '../events/stored-event.js';
-import { eventOfTimer, fireTimer, firingMeta, parkedError, parkTimer, storedMessage } from '../timers/fire-timer.js';
+import {
+  checkDefinitionsOf,
+  fireTimer,
+  firingMeta,
+  parkedError,
+  parkTimer,
+  storedMessage,
+} from '../timers/fire-timer.js';
 import { hasDefinitionsFor } from '../timers/left-timers.js';
 import { nextTimeOf } from '../timers/next-time.js';
-import type { TimerRow } from '../timers/timer-row.js';
+import { runCommandOf } from '../timers/run-command.js';
+import { commandOfTimer, type TimerRow } from '../timers/timer-row.js';
 import { TIMER_STATEMENTS, type HasTimerStatements } from '../timers/timer-statements.js';
 import type { TimerParts } from '../timers/timers-feature.js';
 
@@ -13,16 +22,21 @@ export interface Firing {
   readonly serial: number;
   /** The next due time; undefined if the timer does not repeat again. */
   readonly next: number | undefined;
-  /** Why all nodes park the timer: the leader cannot make its event, or has no next time for it. */
+  /** Why all nodes park the timer: the leader lacks its definitions, or has no next time for it. */
   readonly error: string | undefined;
+  /** Not in the entry. Set by the node whose first attempt has rejected the command, to fire the timer without it. */
+  readonly isRejected?: true;
 }
 
 /** The timer that an entry fires. */
 export interface DueTimer {
   /** The properties that the timer adds to the `meta` of the entry's batch. */
   readonly meta: Meta;
-  /** Why this node cannot make the event, although the leader can. Parking it here would let the nodes diverge. */
+  /** Why this node lacks the definitions, although the leader has them. Parking it here would let the nodes diverge. */
   readonly mismatch: string | undefined;
+  readonly hasCommand: boolean;
+  /** Notes that the command needs a projection that is being rebuilt. */
+  postpone(): void;
   /** Appends the batch of the entry, which parks the timer. Returns its offset. */
   park(cause: unknown, labels: { readonly id: string; readonly meta: Meta }): number;
 }
@@ -34,6 +48,7 @@ const FIRINGS_MAX = 256;
 export class MachineTimers {
   readonly #parts: TimerParts;
   readonly #isHosted: boolean;
+  #postponed: TimerRow | undefined;
 
   /** @param isHosted true if a node runs the machine. Its leader retries timers parked for lack of a definition */
   constructor(parts: TimerParts, isHosted: boolean) {
@@ -44,6 +59,11 @@ export class MachineTimers {
   /** When the first timer is due, in ms since 1970; Infinity if none waits. */
   next(): number {
     return this.#parts.timerQueue.next();
+  }
+
+  /** True if the first timer did not fire because of a rebuild. Only a hint for the leader: a restart forgets it. */
+  get isPostponed(): boolean {
+    return this.#postponed !== undefined && this.#postponed === this.#first(Number.MAX_SAFE_INTEGER);
   }
 
   /** The firings of the first timers that are due at a time, in order. */
@@ -59,7 +79,7 @@ export class MachineTimers {
   #firingOf(row: TimerRow, time: number): Firing {
     const { repeats } = this.#parts.settings;
     try {
-      return { serial: row.serial, next: nextTimeOf(row, time, repeats), error: this.#eventError(row) };
+      return { serial: row.serial, next: nextTimeOf(row, time, repeats), error: this.#definitionError(row) };
     } catch (error) {
       return { serial: row.serial, next: undefined, error: storedMessage(error) };
     }
@@ -87,19 +107,28 @@ export class MachineTimers {
       settings.onError(parkedError(row, cause));
       return offset;
     };
-    return { meta: firingMeta(row), mismatch: error === undefined ? this.#eventError(row) : undefined, park };
+    return {
+      meta: firingMeta(row),
+      mismatch: error === undefined ? this.#definitionError(row) : undefined,
+      hasCommand: commandOfTimer(row) !== undefined,
+      postpone: () => void (this.#postponed = row),
+      park,
+    };
   }
 
   /** Fires the timer that `find` has found. */
-  fire(tx: object, { next, error }: Firing): void {
+  fire(tx: { readonly at: number }, { next, error, isRejected }: Firing, entry: EntryInfo): void {
     if (error !== undefined) throw new Error(error);
     const open = PublicTransaction.openOf(tx as PublicTransaction);
-    fireTimer(open, this.#first(open.at)!, next, this.#parts.settings.events);
+    const { settings } = this.#parts;
+    const row = this.#first(open.at)!;
+    fireTimer(open, row, next, settings.events);
+    if (isRejected !== true) runCommandOf(tx, row, settings, entry);
   }
 
-  #eventError(row: TimerRow): string | undefined {
+  #definitionError(row: TimerRow): string | undefined {
     try {
-      eventOfTimer(row, this.#parts.settings.events);
+      checkDefinitionsOf(row, this.#parts.settings);
       return undefined;
     } catch (error) {
       return storedMessage(error);

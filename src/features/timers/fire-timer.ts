@@ -17,14 +17,17 @@ import type { EventDefinitions } from '../events/emitted-events.js';
 import { storedEvent } from '../events/stored-event.js';
 import { eventsOf } from '../events/transaction-events.js';
 import { scheduledMeta } from './overdue-run.js';
-import type { TimerRow } from './timer-row.js';
+import { inputOfTimer, type TimerCommands } from './run-command.js';
+import { commandOfTimer, type TimerRow } from './timer-row.js';
 
 /** The most characters of an error that a parked timer stores. */
 const ERROR_LENGTH_MAX = 1000;
 
 /** The `meta` of the batch that fires a timer. */
-export function firingMeta({ meta, timerKey, at }: TimerRow): Meta {
-  return { ...meta, timer: { at, key: timerKey } };
+export function firingMeta(row: TimerRow): Meta {
+  const { meta, timerKey: key, at } = row;
+  const command = commandOfTimer(row);
+  return { ...meta, timer: command === undefined ? { at, key } : { at, command, key } };
 }
 
 /** True for the change by which a batch has fired a timer. */
@@ -34,22 +37,32 @@ export function isFiring({ meta }: AnyBatch, change: AnyChange): boolean {
   return isNamed && systemTableOfChange(change)?.name === TIMERS_TABLE;
 }
 
-/** Emits the event of a timer, and removes the timer or moves it to its next time. */
+/** Emits the event of a timer, if it has one, and removes the timer or moves it to its next time. */
 export function fireTimer(
   tx: OpenTransaction,
   row: TimerRow,
   next: number | undefined,
   events: EventDefinitions,
 ): void {
-  const { type, data, stream } = eventOfTimer(row, events);
-  eventsOf(tx).emitted.emit(type, data, { stream }, 'normalize');
+  if (commandOfTimer(row) === undefined) {
+    const { type, data, stream } = eventOfTimer(row, events);
+    eventsOf(tx).emitted.emit(type, data, { stream }, 'normalize');
+  }
   const timers = tx.writer(TIMERS_TABLE);
   if (next === undefined) timers.delete(row.timerKey);
   else withNextSerial(tx, (serial) => timers.update(row.timerKey, { at: next, meta: scheduledMeta(row.meta), serial }));
 }
 
-/** Throws if this release lacks the type or the version of the event, or if the data do not fit. */
-export function eventOfTimer(row: TimerRow, events: EventDefinitions): AnyEvent {
+/** Throws if this release lacks the event type, the command or its version, or if the data do not fit. */
+export function checkDefinitionsOf(
+  row: TimerRow,
+  settings: TimerCommands & { readonly events: EventDefinitions },
+): void {
+  if (commandOfTimer(row) === undefined) eventOfTimer(row, settings.events);
+  else inputOfTimer(row, settings);
+}
+
+function eventOfTimer(row: TimerRow, events: EventDefinitions): AnyEvent {
   refuseNewerVersion(row, events);
   return storedEvent(events, { ...row, stream: row.stream, position: undefined });
 }
@@ -80,10 +93,12 @@ export function storedMessage(error: unknown): string {
 }
 
 /** The error that `onError` gets when a timer is parked. */
-export function parkedError({ timerKey, type: stored }: TimerRow, cause: unknown): MemoirError {
-  const type = nameOfId(stored);
+export function parkedError(row: TimerRow, cause: unknown): MemoirError {
+  const { timerKey } = row;
+  const type = nameOfId(row.type);
+  const subject = commandOfTimer(row) === undefined ? { event: type } : { path: `commands.${type}` };
   const message =
     `the timer ${show(timerKey)} for ${show(type)} cannot fire, and is parked: ${messageOf(cause)}. Remove the ` +
     'cause and call retryTimer, or cancel it with unschedule';
-  return new MemoirError('EventInvalid', message, { reason: 'TimerParked', key: [timerKey], event: type, cause });
+  return new MemoirError('EventInvalid', message, { reason: 'TimerParked', key: [timerKey], ...subject, cause });
 }

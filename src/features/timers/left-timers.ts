@@ -8,21 +8,22 @@ import type { Listener } from '../../log/memory/feed.js';
 import type { EventDefinitions } from '../events/emitted-events.js';
 import { LEFT_PREFIX } from '../events/stored-event.js';
 import { ExpiringTable } from '../expiry/expiring-table.js';
-import { eventOfTimer } from './fire-timer.js';
+import { checkDefinitionsOf } from './fire-timer.js';
+import type { TimerCommands } from './run-command.js';
 import { PARKED_INDEX, type TimerRow } from './timer-row.js';
 import { timerTableIn } from './timer-table.js';
 
-export interface TimerDefinitions {
+export interface TimerDefinitions extends TimerCommands {
   readonly events: EventDefinitions;
   readonly repeats: ReadonlyMap<string, unknown>;
 }
 
 type LeftTimerParts = Pick<StoreParts, 'engine' | 'feed'> & { readonly settings: TimerDefinitions };
 
-export function hasDefinitionsFor(row: TimerRow, { events, repeats }: TimerDefinitions): boolean {
-  if (typeof row.repeat === 'string' && !repeats.has(row.repeat)) return false;
+export function hasDefinitionsFor(row: TimerRow, settings: TimerDefinitions): boolean {
+  if (typeof row.repeat === 'string' && !settings.repeats.has(row.repeat)) return false;
   try {
-    eventOfTimer(row, events);
+    checkDefinitionsOf(row, settings);
     return true;
   } catch {
     return false;

@@ -1,4 +1,4 @@
-import { TIMER_ROWS } from './timer-statements.js';
+import { TIMER_ROWS, TIMER_STATEMENTS, type HasTimerStatements } from './timer-statements.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import type { UntypedTableReader } from '../../engine/views/table-reader.js';
 import { checkTimerKey } from './check-schedule.js';
@@ -64,7 +64,7 @@ export function getTimer(db: State, key: string): Timer | undefined {
 
 function tableOf(db: unknown, caller: string): UntypedTableReader {
   const table = (db as { readonly [TIMER_ROWS]?: UntypedTableReader } | undefined)?.[TIMER_ROWS];
-  if (table !== undefined) return table;
-  const expected = 'a view, such as store.now(), or a transaction, of a store with `events`';
+  if (table !== undefined && (db as Partial<HasTimerStatements>)[TIMER_STATEMENTS]?.isAvailable !== false) return table;
+  const expected = 'a view, such as store.now(), or a transaction, of a store with `events` or `commands`';
   throw new MemoirError('OptionInvalid', `the first argument of ${caller} must be ${expected}`);
 }

@@ -3,11 +3,50 @@ import type { WrittenOf } from '../../codecs/standard-schema/standard-types.js';
 import { MemoirError } from '../../platform/errors.js';
 import { TIMER_STATEMENTS, type HasTimerStatements, type TimerStatements } from './timer-statements.js';
 import type { Emitter } from '../../txn/transaction-types.js';
+import type { InputOf } from '../commands/command-types.js';
 import type { ScheduleOptions } from './timer-types.js';
 
+/** The `tx` of a transaction or a command. */
+type Scheduler = { readonly at: number; random(): number };
+
 /**
- * Sets a timer as part of a transaction. When it is due, a transaction of its own removes it and emits its event,
- * exactly once. A timer that has the same key is replaced. If both repeat and have the same type, an overdue run still
+ * Sets a timer that runs a command. When it is due, one transaction removes the timer and runs the handler, exactly
+ * once, as the user `memoir.node`. A `Rejection` undoes the handler's writes and completes that firing: its batch has
+ * `outcome: 'rejected'` and the `code` in its `meta`. Any other error of the handler parks the timer. If the handler
+ * needs a projection that is being rebuilt, the timer and all later ones wait for it.
+ *
+ * The timer stores the name of the command, and the input with its version, which `upcasts` convert. A timer that such
+ * a handler sets is due 1 ms after `tx.at` or later. Keys, limits, undo and releases are as for a timer with an event.
+ *
+ * @param command one of the store's `commands`. If it has several names, the timer stores the first
+ * @param input it is checked and copied at once. It must not have a field that the command's `omit` names
+ * @throws `OptionInvalid`, `RowInvalid`, `DefinitionInvalid`, `MetaInvalid`, `RowTooLarge`, `TransactionEnded`
+ *
+ * @example
+ * ```ts
+ * import * as t from 'io-ts';
+ * import { createStore, schedule, table } from 'memoir';
+ * import { commandOn } from 'memoir/commands';
+ *
+ * const tables = { orders: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
+ * const cancel = commandOn(tables)(t.string, (tx, id) => void tx.orders.delete(id));
+ * const store = createStore({ tables, commands: { cancel } });
+ * store.transact((tx) => {
+ *   tx.orders.insert({ id: 'o1' });
+ *   schedule(tx, cancel, 'o1', { at: tx.at + 15 * 60_000, key: 'pay-o1' });
+ * });
+ * console.log(store.stats().timers?.waiting); // 1
+ * ```
+ */
+export function schedule<C extends { readonly handler: (...args: never) => unknown }>(
+  tx: Scheduler,
+  command: C,
+  input: InputOf<C>,
+  options: Omit<ScheduleOptions, 'stream'>,
+): void;
+/**
+ * Sets a timer that emits an event. When it is due, a transaction of its own removes it and emits its event, exactly
+ * once. A timer that has the same key is replaced. If both repeat and have the same type, an overdue run still
  * fires. If they also have the same `repeat`, postponing a run that is not yet due is refused: check with `getTimer`,
  * or call `unschedule` first. Timers with equal times fire in the order in which they were set.
  *
@@ -48,8 +87,9 @@ export function schedule<E extends Events, N extends keyof E & string>(
   type: N,
   data: WrittenOf<E[N]>,
   options: ScheduleOptions,
-): void {
-  statementsOf(tx, 'schedule').schedule(type, data, options);
+): void;
+export function schedule(tx: unknown, what: unknown, data: unknown, options: unknown): void {
+  statementsOf(tx, 'schedule').schedule(what, data, options);
 }
 
 /**
@@ -70,14 +110,14 @@ export function schedule<E extends Events, N extends keyof E & string>(
  * });
  * ```
  */
-export function unschedule<E extends Events>(tx: Emitter<E>, key: string): void {
+export function unschedule(tx: Scheduler, key: string): void {
   statementsOf(tx, 'unschedule').unschedule(key);
 }
 
 /**
  * Unparks a timer, and keeps its old due time. Does nothing if no parked timer has the key.
  *
- * A parked timer emits nothing, does not repeat, and blocks no other timer. It keeps the message in `parked.error`.
+ * A parked timer does not fire, does not repeat, and blocks no other timer. It keeps the message in `parked.error`.
  *
  * @throws `OptionInvalid`, `TransactionEnded`
  *
@@ -93,7 +133,7 @@ export function unschedule<E extends Events>(tx: Emitter<E>, key: string): void 
  * });
  * ```
  */
-export function retryTimer<E extends Events>(tx: Emitter<E>, key: string): void {
+export function retryTimer(tx: Scheduler, key: string): void {
   statementsOf(tx, 'retryTimer').retry(key);
 }
 

@@ -1,24 +1,30 @@
 // Fires the timers of a store.
 //
-// 1. One batch both removes a timer and has its event, so the log has both or neither.
+// 1. One batch both removes a timer and has its event or the writes of its command, so the log has both or neither.
 // 2. The timer is chosen within `commit`, from the state that the batch follows. If another process appends first, it
 //    is chosen again. So processes need no lease, and timers fire in the order of their due times.
-// 3. A failure of the store or of its log parks nothing: the timer stays first, and is tried again.
+// 3. A failure of the store or of its log parks nothing, nor does a projection that is being rebuilt: the timer stays
+//    first, and is tried again.
 // 4. No timer fires before the clock has reached its time, even if the log, and so `tx.at`, is dated ahead.
+// 5. If a command is rejected, a second transaction fires the timer without it, and has the code in its `meta`.
 
+import type { Meta } from '../../log/batch.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { isThenable } from '../../platform/async/promises.js';
 import type { StoreWriter } from '../../core/store-writer.js';
 import { PublicTransaction } from '../../txn/transaction.js';
 import { NO_OPTIONS } from '../../txn/transaction-runner.js';
+import { Rejection, rejectionReason } from '../commands/rejection.js';
 import { LEFT_PREFIX } from '../events/stored-event.js';
 import { Alarm, type DueWork } from '../expiry/alarm.js';
 import { ExpiryClock } from '../expiry/expiry-clock.js';
 import { fireTimer, firingMeta, parkedError, parkTimer, storedMessage } from './fire-timer.js';
 import { hasDefinitionsFor } from './left-timers.js';
+import { MissedEvents } from './missed-events.js';
 import { nextTimeOf } from './next-time.js';
-import type { TimerRow } from './timer-row.js';
+import { runCommandOf } from './run-command.js';
+import { commandOfTimer, type TimerRow } from './timer-row.js';
 import { TIMER_STATEMENTS } from './timer-statements.js';
 import type { SchedulingTransaction } from './timer-writer.js';
 import type { FiredTimers } from './timer-types.js';
@@ -28,7 +34,13 @@ import type { TimerParts } from './timers-feature.js';
 const GROUP_MAX = 128;
 
 /** Error codes that indicate a failure of the store, not of the timer, and so do not park it. */
-const STORE_FAILURES: ReadonlySet<string> = new Set(['HistoryFull', 'LogRefused', 'OutcomeUnknown', 'Defect']);
+const STORE_FAILURES: ReadonlySet<string> = new Set([
+  'HistoryFull',
+  'LogRefused',
+  'OutcomeUnknown',
+  'Defect',
+  'ProjectionStale',
+]);
 
 type Outcome = { readonly kind: 'fired' | 'none' } | { readonly kind: 'parked'; readonly error: MemoirError };
 
@@ -45,8 +57,9 @@ export class TimerRunner implements DueWork {
   constructor(parts: TimerParts, writer: StoreWriter) {
     this.#parts = parts;
     this.#writer = writer;
-    const { timers, events } = parts.settings;
-    this.#alarm = timers === 'automatic' && events.size > 0 ? new Alarm(parts, writer, this) : undefined;
+    const { timers, events, commands } = parts.settings;
+    this.#alarm =
+      timers === 'automatic' && events.size + commands.size > 0 ? new Alarm(parts, writer, this) : undefined;
   }
 
   next(): number {
@@ -65,9 +78,15 @@ export class TimerRunner implements DueWork {
   }
 
   runDue(time: number): unknown {
-    if (!this.#parts.leftTimers.canRetry) return this.#fireGroup(time);
-    // Fire the retried timers immediately, or a process of the other release would park them again.
-    return this.#retryLeft().then(() => this.#fireGroup(time));
+    try {
+      // Fire the retried timers immediately, or a process of the other release would park them again.
+      const fired = this.#parts.leftTimers.canRetry
+        ? this.#retryLeft().then(() => this.#fireGroup(time))
+        : this.#fireGroup(time);
+      return fired instanceof Promise ? fired.catch(ignoreRebuild) : fired;
+    } catch (error) {
+      return ignoreRebuild(error);
+    }
   }
 
   /** Accepts a clock jump, so that timers fire according to the new time. */
@@ -115,6 +134,11 @@ export class TimerRunner implements DueWork {
 
   /** Fires up to `GROUP_MAX` due timers. Returns a promise if the log is outside the process. */
   #fireGroup(time: number): Outcome[] | Promise<Outcome[]> {
+    const missed = new MissedEvents(this.#parts);
+    return missed.untilLoaded(() => this.#commitGroup(time, missed));
+  }
+
+  #commitGroup(time: number, missed: MissedEvents): Outcome[] | Promise<Outcome[]> {
     const report = (outcome: Outcome): Outcome => {
       if (outcome.kind === 'parked') this.#parts.settings.onError(outcome.error);
       return outcome;
@@ -122,22 +146,23 @@ export class TimerRunner implements DueWork {
     const outcomes = this.#parts.timerQueue.due(time, GROUP_MAX).map(() => {
       // Date the batch without any clock jump: timestamps never decrease, so a wrong one would outlast a correction.
       const outcome = this.#writer.commit(() =>
-        this.#parts.transactions.clock.datedBy(this, () => this.#fireFirst(time)),
+        this.#parts.transactions.clock.datedBy(this, () => this.#fireFirst(time, missed)),
       );
       return outcome instanceof Promise ? outcome.then(report) : report(outcome);
     });
     return outcomes.some(isThenable) ? Promise.all(outcomes as Promise<Outcome>[]) : (outcomes as Outcome[]);
   }
 
-  #fireFirst(time: number): Outcome {
+  #fireFirst(time: number, missed: MissedEvents): Outcome {
     const { timerQueue, transactions, streams, settings } = this.#parts;
     // A subscriber of the batch before may have closed the store.
-    if (!streams.isOpen) return { kind: 'none' };
+    if (!streams.isOpen || missed.exist) return { kind: 'none' };
     const [row] = timerQueue.due(time, 1);
     if (row === undefined) return { kind: 'none' };
     try {
-      return this.#fire(row, time);
+      return this.#fireOrReject(row, time, missed);
     } catch (cause) {
+      if (missed.exist) return { kind: 'none' };
       if (cause instanceof MemoirError && STORE_FAILURES.has(cause.code)) throw cause;
       const error = (hasDefinitionsFor(row, settings) ? '' : LEFT_PREFIX) + storedMessage(cause);
       transactions.append((tx) => parkTimer(tx, row, error), { parkedTimer: row.timerKey });
@@ -145,14 +170,31 @@ export class TimerRunner implements DueWork {
     }
   }
 
-  #fire(row: TimerRow, time: number): Outcome {
+  #fireOrReject(row: TimerRow, time: number, missed: MissedEvents): Outcome {
+    const meta = firingMeta(row);
+    if (commandOfTimer(row) === undefined) return this.#fire(row, time, meta);
+    try {
+      return this.#fire(row, time, meta, (tx) => missed.watch(tx, () => runCommandOf(tx, row, this.#parts.settings)));
+    } catch (error) {
+      if (!(error instanceof Rejection)) throw error;
+      return this.#fire(row, time, { ...meta, code: rejectionReason(error).code, outcome: 'rejected' });
+    }
+  }
+
+  #fire(row: TimerRow, time: number, meta: Meta, runCommand?: (tx: PublicTransaction) => void): Outcome {
     const { timerQueue, transactions, settings } = this.#parts;
     const body = (tx: PublicTransaction): Outcome => {
       // Batches that delete expired rows can come before the body, and their subscribers can change timers.
       if (timerQueue.due(time, 1)[0] !== row) return { kind: 'none' };
       fireTimer(PublicTransaction.openOf(tx), row, nextTimeOf(row, time, settings.repeats), settings.events);
+      runCommand?.(tx);
       return { kind: 'fired' };
     };
-    return (transactions.run(body, { meta: firingMeta(row) }) as { readonly result: Outcome }).result;
+    return (transactions.run(body, { meta }) as { readonly result: Outcome }).result;
   }
+}
+
+/** A rebuild reports its own failure. Until it ends, the alarm tries again after each `retryMs`. */
+function ignoreRebuild(error: unknown): void {
+  if (!(error instanceof MemoirError && error.code === 'ProjectionStale')) throw error;
 }

@@ -10,6 +10,8 @@ export type HasTimerStatements = { readonly [TIMER_STATEMENTS]: TimerStatements 
 
 /** What `schedule`, `unschedule` and `retryTimer` call, in a store or in a client. The arguments are unchecked. */
 export interface TimerStatements {
+  /** False if the store cannot have timers. */
+  readonly isAvailable?: boolean;
   schedule(type: unknown, data: unknown, options: unknown): void;
   unschedule(key: unknown): void;
   retry(key: unknown): void;

@@ -9,14 +9,14 @@ export interface ScheduleOptions {
   readonly at: Date | number;
   /** Names the timer, and replaces the one that has this key. Default: a new key. */
   readonly key?: string | undefined;
-  /** The event stream that the event is appended to. */
+  /** The event stream that the event is appended to. Refused for a command. */
   readonly stream?: string | undefined;
   /** Plain data for the `meta` of the transaction that fires the timer, for example a `traceparent`. */
   readonly meta?: Meta | undefined;
   /**
    * Repeats the timer: an interval in milliseconds, or the name of a function in the store's `repeats`.
    *
-   * Missed runs fire only once. After a week of downtime, a nightly job fires one event. Its `meta.timer.at` is the
+   * Missed runs fire only once. After a week of downtime, a nightly job fires once. Its `meta.timer.at` is the
    * first time that it missed, so the handler can catch up from there.
    */
   readonly repeat?: number | string | undefined;
@@ -27,9 +27,14 @@ export interface Timer {
   readonly key: string;
   /** When it is due, in milliseconds since 1970. */
   readonly at: number;
-  /** The type of its event. */
+  /** The type of its event, or the name of its command. */
   readonly type: string;
+  /** The data of its event; empty if it runs a command. */
   readonly data: Readonly<Record<string, unknown>>;
+  /** The name of its command; absent if it emits an event. */
+  readonly command?: string;
+  /** The input of its command, in the version in which it was scheduled. */
+  readonly input?: unknown;
   readonly stream?: string;
   readonly meta: Meta;
   readonly repeat?: number | string;
@@ -54,6 +59,7 @@ export type NextTime = (after: Date, timer: Timer) => Date | number | null;
 
 /** What a call of `fireTimers` has done. */
 export interface FiredTimers {
+  /** Includes the timers whose command was rejected. */
   readonly fired: number;
   readonly parked: number;
 }

@@ -1,13 +1,16 @@
 import { TIMERS_TABLE } from '../../codecs/schema/table-roles.js';
-import { sizeOf } from '../../codecs/values/plain-data.js';
+import { nameOfId } from '../../codecs/schema-history/schema-history.js';
+import { isPlainObject, sizeOf } from '../../codecs/values/plain-data.js';
 import { unknownFieldsOf } from '../../codecs/values/unknown-fields.js';
 import { withNextSerial } from '../../log/system-catalog/timers.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { TIMER_STATEMENTS, type HasTimerStatements, type TimerStatements } from './timer-statements.js';
 import { PublicTransaction, type OpenTransaction } from '../../txn/transaction.js';
 import type { UntypedTableWriter } from '../../txn/writes/table-writer.js';
+import type { AnyCommand } from '../commands/command-types.js';
 import { checkStream } from '../events/emitted-events.js';
 import { EmittingTransaction, eventsOf } from '../events/transaction-events.js';
+import { checkTimerCommand } from './check-command.js';
 import { checkMilliseconds, checkSchedule, checkTimerKey } from './check-schedule.js';
 import { withOverdueRun } from './overdue-run.js';
 import type { TimerRow } from './timer-row.js';
@@ -34,9 +37,19 @@ type NewTimer = Omit<TimerRow, 'timerKey' | 'offset' | 'serial'> & { readonly ti
 /** A checked statement, which can be applied to several transactions. */
 export type TimerWrite = (tx: OpenTransaction, table: TimerTable) => void;
 
+/** What a transaction can schedule. */
+export interface Schedulable {
+  readonly events: ReadonlyMap<string, unknown>;
+  readonly commands: ReadonlyMap<string, AnyCommand>;
+}
+
+/** By the engine of each store. Stores share the class of their transactions, so that cannot hold them. */
+export const storeDefinitions = new WeakMap<OpenTransaction['engine'], Schedulable>();
+
 /** Checks the statements of a transaction on timers, and applies them. */
 export class TimerWriter implements TimerStatements {
   readonly #tx: OpenTransaction;
+  readonly #commands: Schedulable['commands'];
   readonly #table: TimerTable | undefined;
   readonly #applied: TimerWrite[] | undefined;
 
@@ -44,21 +57,39 @@ export class TimerWriter implements TimerStatements {
    * @param table undefined if the store cannot have timers
    * @param applied collects the statements, for a transaction that repeats them at its commit
    */
-  constructor(tx: OpenTransaction, table: TimerTable | undefined, applied?: TimerWrite[]) {
+  constructor(
+    tx: OpenTransaction,
+    { events, commands }: Schedulable,
+    table: TimerTable | undefined,
+    applied?: TimerWrite[],
+  ) {
     this.#tx = tx;
-    this.#table = table;
+    this.#commands = commands;
+    // Under the rules of 0.12, a machine without events has no timers.
+    this.#table = events.size > 0 || tx.rules.version >= 1 ? table : undefined;
     this.#applied = applied;
   }
 
+  get isAvailable(): boolean {
+    return this.#table !== undefined;
+  }
+
   schedule(type: unknown, data: unknown, options: unknown): void {
-    const event = eventsOf(this.#tx).emitted.check(type, data);
+    const isCommand = this.#tx.rules.version >= 1 && isPlainObject(type);
+    const content = isCommand
+      ? checkTimerCommand(this.#tx, this.#commands, type as unknown as AnyCommand, data)
+      : eventsOf(this.#tx).emitted.check(type, data);
     if (this.#tx.guards.version >= 1) checkInputSize('a timer', options, OPTIONS_LIMIT);
     // Use a random key in `transactAsync`: concurrent transactions would get the same serial number, and conflict.
     const newKey = this.#applied && `memoir.${platform.lineage()}`;
     const { key: timerKey = newKey, ...fields } = checkSchedule(options);
     if (this.#tx.rules.version >= 1) checkMilliseconds(fields.at, this.#tx.at);
+    if (isCommand && fields.stream !== undefined) {
+      const message = 'a timer that runs a command has no `stream`: emit into the stream in the handler';
+      throw new MemoirError('OptionInvalid', message, { path: 'stream' });
+    }
     if (fields.stream !== undefined) checkStream(fields.stream);
-    const timer = { timerKey, ...fields, ...event } as NewTimer;
+    const timer = { timerKey, ...fields, at: notBeforeNextRound(this.#tx, fields.at), ...content } as NewTimer;
     checkSize(timer);
     this.#apply((tx, table) => putTimer(tx, table, timer));
   }
@@ -78,7 +109,7 @@ export class TimerWriter implements TimerStatements {
 
   #apply(write: TimerWrite): void {
     if (this.#table === undefined) {
-      const needs = `\`events\`, and no table of its own with the name ${TIMERS_TABLE}`;
+      const needs = `\`events\` or \`commands\`, and no table of its own with the name ${TIMERS_TABLE}`;
       throw new MemoirError('OptionInvalid', `this store cannot have timers: it needs ${needs}`);
     }
     write(this.#tx, this.#table);
@@ -90,8 +121,22 @@ export class TimerWriter implements TimerStatements {
 export class SchedulingTransaction extends EmittingTransaction implements HasTimerStatements {
   get [TIMER_STATEMENTS](): TimerStatements {
     const tx = PublicTransaction.openOf(this);
-    return new TimerWriter(tx, timerTableIn(tx.engine.tables) && tx.writer(TIMERS_TABLE));
+    return timerWriterOf(tx, storeDefinitions.get(tx.engine)!);
   }
+}
+
+export function timerWriterOf(tx: OpenTransaction, definitions: Schedulable): TimerWriter {
+  return new TimerWriter(tx, definitions, timerTableIn(tx.engine.tables) && tx.writer(TIMERS_TABLE));
+}
+
+/**
+ * A timer that the command of a timer sets is due after that transaction. Otherwise, a command that schedules itself for
+ * a past time would always be first, and no other timer would fire.
+ */
+function notBeforeNextRound(tx: OpenTransaction, at: number): number {
+  const { timer } = tx.meta;
+  if (!isPlainObject(timer) || timer['command'] === undefined || tx.rules.version < 1) return at;
+  return Math.max(at, tx.at + 1);
 }
 
 function putTimer(tx: OpenTransaction, table: TimerTable, timer: NewTimer): void {
@@ -122,7 +167,7 @@ function checkSize(timer: NewTimer): void {
   const actual = sizeOf(timer);
   if (actual <= TIMER_BYTES_MAX) return;
   const message =
-    `the timer for ${show(timer.type)} has about ${actual} bytes, and the limit is ${TIMER_BYTES_MAX}: keep large ` +
+    `the timer for ${show(nameOfId(timer.type))} has about ${actual} bytes, and the limit is ${TIMER_BYTES_MAX}: keep large ` +
     'data in a row, and give the timer its key';
   throw new MemoirError('RowTooLarge', message, { limit: TIMER_BYTES_MAX, actual });
 }

@@ -1,20 +1,21 @@
 import { isPlainObject } from '../../codecs/values/plain-data.js';
 import { invalidDefinition as invalid, show } from '../../platform/errors.js';
 import type { StoreParts } from '../../core/store-parts.js';
-import type { EventSettings } from '../events/events-feature.js';
+import type { EventParts, EventSettings } from '../events/events-feature.js';
 import type { ExpirySettings } from '../expiry/expiry-feature.js';
 import { LeftTimers } from './left-timers.js';
+import type { TimerCommands } from './run-command.js';
 import { TimerQueue } from './timer-queue.js';
 import type { NextTime, TimerOptions } from './timer-types.js';
-import { SchedulingTransaction } from './timer-writer.js';
+import { SchedulingTransaction, storeDefinitions } from './timer-writer.js';
 
 export interface TimerSettings {
   readonly timers: 'automatic' | 'manual';
   readonly repeats: ReadonlyMap<string, NextTime>;
 }
 
-export type TimerParts = StoreParts & {
-  readonly settings: TimerSettings & EventSettings & ExpirySettings;
+export type TimerParts = EventParts & {
+  readonly settings: TimerSettings & TimerCommands & EventSettings & ExpirySettings;
   readonly timerQueue: TimerQueue;
   readonly leftTimers: LeftTimers;
 };
@@ -35,6 +36,7 @@ export function timerSettings({ timers = 'automatic', repeats = {} }: TimerOptio
 export function addTimers(
   parts: StoreParts & Pick<TimerParts, 'settings'>,
 ): Pick<TimerParts, 'timerQueue' | 'leftTimers'> {
+  storeDefinitions.set(parts.engine, parts.settings);
   parts.classes.extendTransaction(SchedulingTransaction);
   return { timerQueue: new TimerQueue(parts), leftTimers: new LeftTimers(parts) };
 }

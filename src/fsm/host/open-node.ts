@@ -60,7 +60,7 @@ import { REAL_RUNTIME, RUNTIME, type Runtime } from './runtime.js';
  * - A table that returns to an earlier definition is checked row by row, so a new enum value prevents the rollback only
  *   while a row has it. If a row has ever had it, keep the value: erasures, rebuilds and reads of the past fail where
  *   they reach it. If a table keeps a newer field, keep its newer enum values, too.
- * - Timers and deliveries are parked if the rollback lacks their event type, handler or name in `repeats`. They resume
+ * - Timers and deliveries are parked if the rollback lacks their event type, command, handler or `repeats`. They resume
  *   when a release has those again.
  *
  * @param options the definitions of a {@link Release}, and the {@link NodeOptions}

@@ -69,8 +69,8 @@ function warnOfOmitted({ options }: FullSettings, given: GivenOptions, warn: War
   warn('DefinitionsOmitted', {}, () => `${problem}. Pass those of the release, or empty ones if it has none`);
 }
 
-function inheritedOptions({ options, linker, machine }: FullSettings, hasDefinitions: boolean) {
-  const inherited = { ...options, tables: linker.tables };
+function inheritedOptions({ options, linker, machine, commands }: FullSettings, hasDefinitions: boolean) {
+  const inherited = { ...options, tables: linker.tables, commands: Object.fromEntries(commands) };
   if (hasDefinitions) for (const name of DEFINITIONS) delete inherited[name];
   const dropsAll = machine !== undefined && inherited.drop === undefined;
   return dropsAll ? { ...inherited, drop: DROP_UNDEFINED } : inherited;

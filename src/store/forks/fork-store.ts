@@ -3,6 +3,7 @@ import type { Tables } from '../../codecs/definitions/table-types.js';
 import { FORK_LINK, type ForkLink, type HasForkLink } from '../../features/merge/fork-link.js';
 import { LookAhead } from '../../features/merge/look-ahead.js';
 import type { Snapshot } from '../../features/snapshots/snapshot.js';
+import { commandOfTimer } from '../../features/timers/timer-row.js';
 import type { FiredTimers } from '../../features/timers/timer-types.js';
 import type { LogPlan } from '../../log/byte-log.js';
 import type { Position } from '../../log/position.js';
@@ -55,8 +56,10 @@ export class ForkStore extends WritableStore<Tables, Events, false> implements H
 
   override async fireTimers(): Promise<FiredTimers> {
     const { transactions, timerQueue } = this.#link.parts;
-    // Set the flag before firing, since a merge can run between two timers.
-    this.#link.hasFiredTimers ||= timerQueue.next() <= transactions.now();
+    // Set the flags before firing, since a merge can run between two timers.
+    const due = timerQueue.due(transactions.now(), Infinity);
+    this.#link.hasFiredTimers ||= due.length > 0;
+    this.#link.hasRunTimerCommands ||= due.some((row) => commandOfTimer(row) !== undefined);
     return super.fireTimers();
   }
 

@@ -29,8 +29,8 @@ export function strandedWorkSearch(active: MachineSetup, next: MachineSetup): (n
     if (rows.length === 0) return undefined;
     const { mapping, hasKnownSchema } = next.hosted.conversionFrom(active.hosted.schema);
     const { releases } = mapping.current;
-    // A rollback parks such work, until a release can do it. Besides the schema, timers need `repeats`, whose earlier
-    // names are recorded. Deliveries need handlers, so with an unchanged schema the release counts as new.
+    // A rollback parks such work, until a release can do it. Besides the schema, timers need `repeats` and commands,
+    // whose earlier sets are recorded. Deliveries need handlers, so with an unchanged schema the release counts as new.
     const isEarlier =
       table === TIMERS_TABLE
         ? hasSeenRepeats(releases!) !== false

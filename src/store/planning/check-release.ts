@@ -29,7 +29,7 @@ export async function checkNewRelease(parts: FullParts, log: ReadableLog): Promi
     finish();
   }
   if (!mustAccount(settings)) return;
-  // The schema history records neither `keepRows` nor `repeats`, so a known release can differ in them.
+  // The schema history records neither `keepRows`, `repeats` nor commands, so a known release can differ in them.
   for (const one of settings.projections) if (!one.keepRows) checkRefold(one, settings, metadata.sequences);
   if (written === undefined && hasSeenRepeats(settings.releases!) !== false) return;
   const stranded = new StrandedWork(settings);
@@ -50,9 +50,8 @@ export function checkReleaseOfSnapshot(
   state: WorkState,
   upgrades: readonly UpgradeDefinition[],
 ): void {
-  if (!isNew(settings)) return;
-  for (const _ of checkNamesIn(snapshot, settings, upgrades));
-  if (!mustAccount(settings)) return;
+  if (isNew(settings)) for (const _ of checkNamesIn(snapshot, settings, upgrades));
+  if (!mustAccount(settings) || (!isNew(settings) && hasSeenRepeats(settings.releases!) !== false)) return;
   const stranded = new StrandedWork(settings);
   for (const work of waitingWork(state, settings)) stranded.add(work);
   stranded.refuse();

@@ -1,5 +1,5 @@
 // A new release must be able to do the deliveries and timers that are waiting. If it cannot, its `drop` has to name
-// them, as `deliveries:<effect>` or `timers:<event type>`, and they are deleted when it has opened the log.
+// them, as `deliveries:<effect>` or `timers:<event type or command>`, and they are deleted when it has opened the log.
 
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { idOfKeptType } from '../../codecs/evolution/event-rows.js';
@@ -12,9 +12,10 @@ import { eventToDeliver } from '../../features/effects/effect-runner.js';
 import { NO_LIMITS } from '../../features/effects/outbox-change.js';
 import type { DeliveryRow } from '../../features/effects/outbox-tables.js';
 import { optionText } from '../../features/schema-changes/stored-names.js';
-import { eventOfTimer } from '../../features/timers/fire-timer.js';
+import { checkDefinitionsOf } from '../../features/timers/fire-timer.js';
 import { nextTimeOf } from '../../features/timers/next-time.js';
 import type { TimerRow } from '../../features/timers/timer-row.js';
+import type { TimerParts } from '../../features/timers/timers-feature.js';
 import type { UnknownTables } from '../../log/format/unknown-tables.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
 import { messageOf } from '../../platform/error-message.js';
@@ -43,7 +44,7 @@ export interface Work {
 
 export interface WorkState {
   readonly engine: Engine;
-  /** Has the deliveries of a release without effects, and the timers of one without event types. */
+  /** Has the deliveries of a release without effects, and the timers of one without event types and commands. */
   readonly unknown: UnknownTables;
 }
 
@@ -68,10 +69,10 @@ export function deliveryWork(row: DeliveryRow, { outbox }: Pick<FullSettings, 'o
   return { table: DELIVERIES_TABLE, key, type, name: `deliveries:${effect}`, check };
 }
 
-/** Projections and limits are not tried, because they depend on the state at the due time. */
-export function timerWork(row: TimerRow, now: number, settings: Pick<FullSettings, 'events' | 'repeats'>): Work {
+/** Handlers, projections and limits are not tried, because they depend on the state at the due time. */
+export function timerWork(row: TimerRow, now: number, settings: TimerParts['settings']): Work {
   const { timerKey: key, type, at } = row;
-  const check = () => [eventOfTimer(row, settings.events), nextTimeOf(row, Math.max(now, at), settings.repeats)];
+  const check = () => [checkDefinitionsOf(row, settings), nextTimeOf(row, Math.max(now, at), settings.repeats)];
   return { table: TIMERS_TABLE, key, type, name: `timers:${nameOfId(type)}`, check };
 }
 

@@ -41,7 +41,7 @@ export class ReplayStep {
     target.numbers.gap = idGap;
     this.#settings = settings;
     this.#streams = new OldStreams(target.parts, signal);
-    this.#replayer = new BatchReplayer(target, this.#streams, resolve as never);
+    this.#replayer = new BatchReplayer(target, this.#streams, resolve as never, settings.commands);
     this.comparison = new Comparison(ignore);
     this.warnings = new Warnings(target);
   }

@@ -20,11 +20,11 @@ it('the saga of the shop ends in the same way, at whichever point its process is
     expect(JSON.parse(stdout), `killed at point ${point}`).toEqual({
       orders: { prompt: 'paid', declined: 'cancelled', late: 'refunded' },
       stock: 4,
-      overdue: ['late'],
+      overdue: [{ key: 'pay-late', at: 900_000, command: 'cancel' }],
       timers: [],
       ledger: ['charge prompt', 'charge late', 'refund late'],
     });
   }
-  // Ten batches of the saga, six points in the provider, and the batches that record deliveries.
-  expect(point).toBeGreaterThan(17);
+  // Nine batches of the saga, six points in the provider, and the batches that record deliveries.
+  expect(point).toBeGreaterThan(16);
 });

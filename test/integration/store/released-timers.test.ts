@@ -1,4 +1,4 @@
-import { cpSync, rmSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { describe, expect, it } from 'vitest';
@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { avro } from '../../../src/entries/avro.js';
 import { json, listTimers, openStore } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/entries/log-file.js';
-import { timerOptions, writeTimers } from '../../golden/generators/formats/timer-history.js';
+import { commandTimerOptions, timerOptions, writeTimers } from '../../golden/generators/formats/timer-history.js';
 import { root } from '../../support/repository/repository.js';
 import { releaseFolder } from '../../support/stores/releases.js';
 
@@ -27,6 +27,29 @@ describe.each(cases)('$folder with rows as $codec.name', ({ folder, codec }) => 
     expect(Array.from(store.stream('bell').read(), ({ data }) => data.no)).toEqual([1, 2, 4, 2]);
   });
 });
+
+it.each([avro, json])(
+  'runs the stored timers of commands, and erases their inputs, with rows as $name',
+  async (codec) => {
+    const { dir } = releaseFolder();
+    cpSync(join(root, 'test/golden/command-timers', codec.name), dir, { recursive: true });
+    await using store = await openStore({ ...commandTimerOptions, log: fileLog({ dir, codec }), clock: () => 6000 });
+    expect(listTimers(store.now())).toMatchObject([
+      { key: 'parked', command: 'greet', parked: { error: 'a bug' } },
+      { key: 'waits', command: 'greet', input: { person: 'p1', name: 'Countess' } },
+      { key: 'repeats', at: 5200 },
+    ]);
+    expect(store.batch(3).meta).toEqual({
+      code: 'Unknown',
+      outcome: 'rejected',
+      timer: { at: 100, command: 'greet', key: 'rejected' },
+    });
+    await store.erase('people', 'p1');
+    for (const file of readdirSync(dir)) expect(readFileSync(join(dir, file), 'latin1')).not.toContain('Countess');
+    await store.fireTimers();
+    expect(Array.from(store.now().greetings.scan(), ({ text }) => text)).toEqual(['ran', 'Bob', 'someone', 'Bob']);
+  },
+);
 
 it('a folder has a format that 0.3 refuses from its first timer on', async () => {
   const log = fileLog({ dir: releaseFolder().dir });

@@ -1,3 +1,6 @@
+import * as t from 'io-ts';
+
+import { commandOn, Rejection } from '../../../src/entries/commands.js';
 import { getTimer, listTimers, MemoirError, retryTimer, schedule, unschedule } from '../../../src/entries/index.js';
 import { expectMatch, expectTrue } from '../harness/match.js';
 import { feature } from '../harness/feature.js';
@@ -11,6 +14,17 @@ import { KEYS, TEXTS } from './rows.js';
 
 const NEW_RELEASES = ['migrations', 'added tables', 'online rebuilds', 'standard schemas'];
 const TIMER_KEYS = ['t1', 't2', 't3'];
+
+const noted = (no: number) => ({ no, person: KEYS.people[0]!, text: '', amount: 1 });
+
+const note = commandOn({}, eventTypes)(
+  t.strict({ no: t.number, isRejected: t.boolean }),
+  (tx, { no, isRejected }) => {
+    tx.emit('Noted', noted(no));
+    if (isRejected) throw new Rejection('Unwanted', 'as asked');
+  },
+  { personal: [], allow: true },
+);
 
 const inOrder = (all: ModelTimers) => sortBy(Object.values(all), 'at', 'order') as ModelTimer[];
 
@@ -46,17 +60,20 @@ export const timers = feature({
     }
 
     function expectFired(timer: ModelTimer, offset: number, now: number): void {
-      const { key, at, data, stream } = timer;
+      const { key, at, stream, input } = timer;
+      const data = input === undefined ? timer.data : noted(input.no);
       const body = (draft: Draft): void => {
         const position = stream === undefined ? undefined : draft.tx.stream(stream).head + 1;
-        draft.events.push({ type: 'Noted', data, stream, position });
+        if (input?.isRejected !== true) draft.events.push({ type: 'Noted', data, stream, position });
         const next = nextTime(timer, now);
         draft.setTimer(
           key,
           next === undefined ? undefined : { ...timer, at: next, scheduledAt: undefined, order: ++order },
         );
       };
-      const meta = world.kind === 'state machine' ? undefined : { ...timer.meta, timer: { key, at } };
+      const outcome = input?.isRejected === true && { outcome: 'rejected', code: 'Unwanted' };
+      const firing = { timer: { key, at, ...(input && { command: 'note' }) }, ...outcome };
+      const meta = world.kind === 'state machine' ? undefined : { ...timer.meta, ...firing };
       transactions.expectCommit({ value: { offset, result: undefined } }, { now: world.time, meta, body });
     }
 
@@ -95,6 +112,8 @@ export const timers = feature({
         repeats: { soon: (after: Date) => after.getTime() + MINUTE },
         ...(world.kind !== 'state machine' && (isAutomatic ? { clockJumpMax: Infinity } : { timers: 'manual' })),
       }),
+      commands: { note },
+      timerCommands: { note },
       adopt({ offset, meta }) {
         if (!isAutomatic || !('timer' in meta || 'parkedTimer' in meta)) return false;
         const [timer] = dueAt(world.time);
@@ -119,6 +138,23 @@ export const timers = feature({
             const { data, ...options } = structuredClone(timer);
             schedule(tx as never, 'Noted', data as never, options);
             world.share([data, options], 'argument');
+          },
+        }),
+        'schedule a command': statement({
+          weight: 2,
+          draw: (random) => ({
+            input: { no: --drawn, isRejected: random.bool(0.3) },
+            key: random.pick(TIMER_KEYS),
+            at: world.time + random.between(-1, 3) * MINUTE,
+            meta: { note: random.pick(TEXTS) },
+            ...(random.bool(0.3) && { repeat: 3 * MINUTE }),
+          }),
+          run(tx, timer) {
+            const draft = draftOf(tx);
+            if (draft !== undefined) return setTimer(draft, { ...timer, data: {}, isParked: false, order: ++order });
+            const { input, ...options } = structuredClone(timer);
+            schedule(tx as never, note, input, options);
+            world.share([input, options], 'argument');
           },
         }),
         unschedule: statement({
@@ -147,7 +183,10 @@ export const timers = feature({
         const found = world.share(listTimers(db as never), 'copy');
         expectMatch(
           'the timers',
-          found.map(({ parked, type: _type, ...timer }) => ({ ...timer, isParked: parked !== undefined })),
+          found.map(({ parked, type: _type, command: _command, ...timer }) => ({
+            ...timer,
+            isParked: parked !== undefined,
+          })),
           inOrder((model.entries[offset] ?? model.last).timers).map(
             ({ order: _order, scheduledAt: _at, ...timer }) => timer,
           ),

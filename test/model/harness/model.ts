@@ -13,6 +13,8 @@ export type ModelTimer = {
   readonly data: Row;
   readonly meta: Row;
   readonly stream?: string;
+  /** Set if it runs the command `note`. Its `data` are then empty. */
+  readonly input?: { readonly no: number; readonly isRejected: boolean };
   readonly repeat?: number | string;
   readonly isParked: boolean;
   /** The time with which it continues after an overdue run. */

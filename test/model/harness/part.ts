@@ -25,6 +25,8 @@ export interface Part extends Rules {
   logOptions?(): object;
   /** The commands that its servers run. */
   readonly commands?: object;
+  /** The commands that its timers run. They are added to the option `commands`. */
+  readonly timerCommands?: object;
 
   /** What a program can do. Names are unique among all features. */
   readonly steps?: Readonly<Record<string, Step>>;

@@ -127,6 +127,9 @@ export class World implements Site {
     if (this.needsEnvironment) options['environment'] = 'production';
     for (const [name, value] of this.parts.flatMap((part) => Object.entries(part.options?.(tables) ?? {})))
       options[name] = Array.isArray(value) ? [options[name] ?? [], value].flat() : value;
+    const commands = this.parts.flatMap((part) => Object.entries(part.timerCommands ?? {}));
+    if (commands.length > 0)
+      options['commands'] = { ...(options['commands'] as object), ...Object.fromEntries(commands) };
     this.#passed.push(options['keep'], options['history'], options['streamsAsState'], options['personalMeta']);
     return options;
   }

@@ -2,9 +2,10 @@
 // number. There is one after each batch, and one before and after each action of the payment provider.
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 
+import type { Int } from 'io-ts';
 import { filter, firstValueFrom } from 'rxjs';
 
-import { openCheckout, PAYMENT_MS, placeOrder, type Payments } from '../../../examples/shop/checkout.js';
+import { openCheckout, PAYMENT_MS, type Payments } from '../../../examples/shop/checkout.js';
 import { listTimers } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/entries/log-file.js';
 
@@ -51,7 +52,7 @@ const store = await opening;
 store.changes().subscribe(passPoint);
 await store.transact((tx) => tx.stock.insert({ item: 'lamp', count: 5 }), { id: 'stock' });
 for (const order of ['prompt', 'declined', 'late']) {
-  await store.transact((tx) => placeOrder(tx, order, 'lamp', 900), { id: order });
+  await store.run('placeOrder', { order, item: 'lamp', cents: 900 as Int }, { id: order });
   if (order !== 'late') await untilDecided(order);
 }
 now = PAYMENT_MS;
@@ -59,11 +60,11 @@ await store.fireTimers();
 await store.effects.idle();
 
 const db = store.now();
-const events = Array.from({ length: store.head }, (_, i) => store.batch(i + 1).events).flat();
+const metas = Array.from({ length: store.head }, (_, i) => store.batch(i + 1).meta);
 const result = {
   orders: Object.fromEntries(Array.from(db.orders.scan(), ({ id, status }) => [id, status])),
   stock: db.stock.getOrThrow('lamp').count,
-  overdue: events.filter(({ type }) => type === 'PaymentOverdue').map(({ data }) => data.order),
+  overdue: metas.flatMap(({ timer }) => timer ?? []),
   timers: listTimers(db),
   ledger: readLedger().map((line) => line.split('\t')[0]),
 };

@@ -5,6 +5,7 @@ import { withoutRecording } from '../../../log/batches/command-record.js';
 import type { EventDefinition } from '../../../codecs/definitions/event.js';
 import type { EventRow } from '../../events/stream-state/stream-tables.js';
 import { storedRecordOf } from '../../recorded-commands/stored-record.js';
+import { commandOfTimer, type CommandData } from '../../timers/timer-row.js';
 import type { ErasureParts } from '../erasure-parts.js';
 import type { Place } from '../findings.js';
 import { fixedTextsOf, type FixedTexts } from '../texts/fixed-texts.js';
@@ -52,7 +53,9 @@ export class Leftovers {
 
   #searchEventCopy(row: EventRow): void {
     const { offset, type, meta, parked, timerKey } = row as EventRow & Row;
-    this.#searchEvent(row, offset);
+    const { input, inputRules } = row.data as CommandData;
+    if (commandOfTimer(row) === undefined) this.#searchEvent(row, offset);
+    else this.#searchData(input, { offset, place: 'meta' }, inputRules !== undefined);
     this.#searchMeta(meta, offset);
     this.#searchData([parked, timerKey], { offset, place: 'event', event: type });
   }

@@ -6,6 +6,7 @@ import type { EventDefinition } from '../../../codecs/definitions/event.js';
 import { rebuiltBy } from '../../../projections/building/projection-versions.js';
 import type { EventRow } from '../../events/stream-state/stream-tables.js';
 import { storedRecordOf } from '../../recorded-commands/stored-record.js';
+import { commandOfTimer, type CommandData } from '../../timers/timer-row.js';
 import type { ErasureParts } from '../erasure-parts.js';
 import type { UndeclaredData } from '../erasure-types.js';
 import type { ErasurePlan, OldText, RowPatch } from '../targets/erasure-plan.js';
@@ -101,7 +102,11 @@ export class UndeclaredSearch {
   searchRow(table: string, key: unknown, row: Row): void {
     if (systemTableOf(this.#tables.get(table))?.copies === 'events') {
       const copy = row as EventRow;
-      this.#searchEvent(copy, copy.offset);
+      const name = commandOfTimer(copy);
+      const { input, inputRules } = copy.data as CommandData;
+      if (name === undefined) this.#searchEvent(copy, copy.offset);
+      else if (inputRules === undefined && this.#keepsValues(input) && this.#isAbout(input))
+        this.#add({ kind: 'command', name, offset: copy.offset });
       this.searchMeta(copy.meta, copy.offset);
     }
     if (this.#rows.of(table, key).length === 0) return;

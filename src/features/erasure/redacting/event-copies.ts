@@ -6,9 +6,10 @@ import { unknownValuesOf, withUnknownValues } from '../../../codecs/evolution/un
 import { systemTableOfRow } from '../../../codecs/schema/table-roles.js';
 import { changeInline } from '../older-schemas/inline-values.js';
 import type { StoredNames } from '../older-schemas/stored-names.js';
-import type { TimerRow } from '../../timers/timer-row.js';
+import { commandOfTimer, type CommandData, type TimerRow } from '../../timers/timer-row.js';
 import { ERASED_TEXT } from '../texts/old-texts.js';
 import { ERASED_DIGEST } from '../../sessions/outcomes.js';
+import type { RecordRedactor } from './record-redactor.js';
 import { timerKeyIn } from './timer-keys.js';
 
 /** True for a row of a system table with copies of events, names of streams, or outcomes of commands. */
@@ -21,12 +22,17 @@ export function redactedCopy(
   table: string,
   given: Row,
   redactor: DataRedactor,
+  records: RecordRedactor,
   origin: Origin,
   names: StoredNames,
 ): Row {
   const { copies, role } = systemTableOfRow(table, given)!;
   const hasEvent = copies === 'events';
-  const row = hasEvent ? withRedactedData(given as EventRow, redactor, origin, names) : given;
+  let row = given;
+  if (hasEvent && commandOfTimer(given as EventRow) !== undefined) {
+    const data = records.timerData(given['data'] as CommandData, origin);
+    if (data !== given['data']) row = withUnknownValues({ ...given, data }, unknownValuesOf(given));
+  } else if (hasEvent) row = withRedactedData(given as EventRow, redactor, origin, names);
   const fields =
     copies === 'outcomes'
       ? fieldsOfOutcome(table, row, redactor)

@@ -2,6 +2,8 @@ import type { Row } from '../../../codecs/definitions/index-definition.js';
 import { equalPlain } from '../../../codecs/values/equality.js';
 import { getOwn } from '../../../codecs/values/plain-data.js';
 import type { StoredRecording, StoredRule } from '../../recorded-commands/stored-record.js';
+import type { CommandData } from '../../timers/timer-row.js';
+import type { Findings } from '../findings.js';
 import type { RecordedRules } from '../targets/recorded-rules.js';
 import { withFields } from '../targets/row-patches.js';
 import { WITHOUT_CODEC } from '../texts/fixed-texts.js';
@@ -18,8 +20,10 @@ interface Declared {
 export class RecordRedactor {
   readonly #data: DataRedactor;
   readonly #rules: RecordedRules;
+  readonly #findings: Findings;
 
-  constructor(data: DataRedactor, rules: RecordedRules) {
+  constructor(data: DataRedactor, rules: RecordedRules, findings: Findings) {
+    this.#findings = findings;
     this.#data = data;
     this.#rules = rules;
   }
@@ -43,6 +47,20 @@ export class RecordRedactor {
     };
     const isSame = Object.entries(parts).every(([name, part]) => part === record[name as keyof typeof parts]);
     return isSame ? record : markedAsErased({ ...record, ...parts } as StoredRecording);
+  }
+
+  /** Redacts the data of a timer that runs a command. Returns the same object if nothing changes. */
+  timerData(data: CommandData, { offset, isOwn }: Origin): CommandData {
+    const { input: given, inputRules: rules } = data;
+    const place = { offset, place: 'meta' } as const;
+    const { data: input, rules: inputRules } = this.#redacted({ data: given, rules }, offset, (value) =>
+      rules === undefined
+        ? this.#data.searched(value, WITHOUT_CODEC, isOwn || [given], place)
+        : this.#data.unsearched(value, WITHOUT_CODEC, place),
+    );
+    if (input === given && inputRules === rules) return data;
+    this.#findings.hasDeclaredValues ||= rules !== undefined;
+    return inputRules === undefined ? { input } : { input, inputRules };
   }
 
   /** True if the erasure applies to a declared field of a record, even if `omit` has left that out. */

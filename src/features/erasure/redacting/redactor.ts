@@ -64,7 +64,7 @@ export class Redactor {
     for (const [input, offset] of plan.touched ?? []) findings.touch(input, offset);
     this.searched = new Map(plan.searched.map(([table, before = Infinity]) => [table, before]));
     this.#data = new DataRedactor(plan, { settings, patches, findings });
-    this.#records = new RecordRedactor(this.#data, new RecordedRules(patches, engine.tables));
+    this.#records = new RecordRedactor(this.#data, new RecordedRules(patches, engine.tables), findings);
     this.#ownBatches = new Set(plan.ownBatches);
     this.#hasRules = allRules(settings).some(({ table }) => patches.hasTable(table));
   }
@@ -197,7 +197,8 @@ export class Redactor {
   /** Redacts a row for which `isEventCopy` is true. Its key may change. */
   copy(table: string, row: Row, names = SAME_NAMES): Row {
     const { offset, at, meta } = row as Pick<AnyBatch, 'offset' | 'at' | 'meta'>;
-    return redactedCopy(table, row, this.#data, { offset, at, meta, isOwn: this.#ownBatches.has(offset) }, names);
+    const origin = { offset, at, meta, isOwn: this.#ownBatches.has(offset) };
+    return redactedCopy(table, row, this.#data, this.#records, origin, names);
   }
 
   /** Applies a patch. In the erased row, also redacts undefined fields, which the caller cannot list in `fields`. */

@@ -4,6 +4,7 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import { isPlainObject } from '../../../codecs/values/plain-data.js';
 import type { Meta } from '../../../log/batch.js';
+import { commandOfTimer, type TimerRow } from '../../timers/timer-row.js';
 import type { ErasurePlan } from '../targets/erasure-plan.js';
 import { ERASED_TEXT, lostTexts } from '../texts/old-texts.js';
 import { TextReplacer } from '../texts/text-replacer.js';
@@ -47,6 +48,14 @@ export function timerKeyIn({ timer, parkedTimer }: Meta): unknown {
 
 function withoutLostTexts(key: unknown, before: Row, after: Row): unknown {
   if (before['data'] === after['data']) return key;
-  const texts = lostTexts(before['data'], after['data']).map((old) => ({ old, by: ERASED_TEXT }));
+  const texts = lostTexts(contentOf(before as TimerRow), contentOf(after as TimerRow)).map((old) => ({
+    old,
+    by: ERASED_TEXT,
+  }));
   return new TextReplacer(texts).replace(key);
+}
+
+/** The data of an event, or the input of a command without its declarations. */
+function contentOf(row: TimerRow): unknown {
+  return commandOfTimer(row) === undefined ? row.data : row.data['input'];
 }

@@ -5,6 +5,9 @@ import { LeftWork } from './left-work.js';
 /** The interval between attempts to delete an expired row whose deletion fails, in ms. */
 const STUCK_MS = 10_000;
 
+/** How often the leader checks whether the rebuild has ended for which a timer waits, in ms. */
+const REBUILD_MS = 100;
+
 /** Proposes the entries that are due: those that retry parked work, fire timers, and delete expired rows. */
 export class DueEntries {
   readonly #parts: TaskParts;
@@ -26,8 +29,10 @@ export class DueEntries {
   async #fireTimers(machine: NodeMachine): Promise<number> {
     const { runtime, propose } = this.#parts;
     const at = runtime.clock();
-    const dueMs = machine.fsm.setup.timers.next() - at;
+    const { setup, writeSets } = machine.fsm;
+    const dueMs = setup.timers.next() - at;
     if (dueMs > 0) return dueMs;
+    if (setup.timers.isPostponed && writeSets!.rebuilds.isPending) return REBUILD_MS;
     await Promise.all(machine.fsm.timerEntries({ at }).map((payload) => propose(payload, machine)));
     return 0;
   }

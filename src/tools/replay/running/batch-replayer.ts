@@ -7,6 +7,7 @@ import { Rejection, rejectionReason } from '../../../features/commands/rejection
 import { optionalDetails } from '../../../features/commands/run-once.js';
 import type { AnyConflict, AnyResolve } from '../../../features/merge/conflicts.js';
 import type { RecordedOutcome } from '../../../features/recorded-commands/recorded-command.js';
+import type { Schedulable } from '../../../features/timers/timer-writer.js';
 import type { AnyBatch, Meta } from '../../../log/batch.js';
 import { withoutRecording } from '../../../log/batches/command-record.js';
 import { erasesOf } from '../../../log/erasure/erasure-batch.js';
@@ -55,9 +56,11 @@ const NOTHING: AnyBody = () => undefined;
 export class BatchReplayer {
   readonly #target: ReplayTarget;
   readonly #streams: OldStreams;
+  readonly #definitions: Schedulable;
   readonly #resolve: ResolveInBatch | undefined;
 
-  constructor(target: ReplayTarget, streams: OldStreams, resolve: ResolveInBatch | undefined) {
+  constructor(target: ReplayTarget, streams: OldStreams, resolve: ResolveInBatch | undefined, commands: object) {
+    this.#definitions = { events: target.parts.settings.events, commands: new Map(Object.entries(commands)) };
     this.#target = target;
     this.#streams = streams;
     this.#resolve = resolve;
@@ -76,7 +79,8 @@ export class BatchReplayer {
           (global) => (impurity ??= global),
         ),
     };
-    const body: AnyBody = (tx) => this.#streams.provide(tx, () => runHandler(tx, watched, original, target.numbers));
+    const body: AnyBody = (tx) =>
+      this.#streams.provide(tx, () => runHandler(tx, watched, original, target.numbers, this.#definitions));
     try {
       const accepted = rerun.outcome.status === 'accepted' ? meta : acceptedMeta(meta, rerun);
       const batch = target.commit(original, accepted, body, rerun.run.at);

@@ -3,6 +3,7 @@ import { eventsOf } from '../../../features/events/transaction-events.js';
 import type { AnyResolve } from '../../../features/merge/conflicts.js';
 import { mergeChanges } from '../../../features/merge/merge-changes.js';
 import { isFiring } from '../../../features/timers/fire-timer.js';
+import { commandOfTimer, type TimerRow } from '../../../features/timers/timer-row.js';
 import { forgottenStreams } from '../../../log/events/forgotten-streams.js';
 import type { FullParts } from '../../../store/full-parts.js';
 import type { AnyBatch } from '../../../log/batch.js';
@@ -12,7 +13,7 @@ import { copyRow } from './bookkeeping.js';
 import type { OriginalNumbers } from './original-numbers.js';
 import { isCopiedWhole, programTableChanges } from './program-changes.js';
 import { changesAfterExpiry } from './stuck-changes.js';
-import { renumberTimers, repeatFiring, repeatTimerChange } from './timers.js';
+import { firedTimer, renumberTimers, repeatFiring, repeatTimerChange } from './timers.js';
 
 /** Applies a batch's changes and events in a transaction of the fork, without running the code that produced them. */
 export function mergeBatch(
@@ -25,9 +26,14 @@ export function mergeBatch(
   const changes = isCopiedWhole(parts, batch) ? programTableChanges(parts, batch) : changesAfterExpiry(parts, batch);
   const firing = changes.find((change) => isFiring(batch, change));
   if (firing !== undefined) {
-    repeatFiring(tx, firing, parts.settings.events);
-    renumberTimers(tx, numbers.drawer(tx, batch));
-    return;
+    const timer = firedTimer(tx, firing);
+    if (timer === undefined) return;
+    // The writes of a command are copied below, like those of any transaction.
+    if (commandOfTimer(firing.before as TimerRow) === undefined) {
+      if (commandOfTimer(timer) !== undefined) return;
+      repeatFiring(tx, timer, firing, parts.settings.events);
+      return renumberTimers(tx, numbers.drawer(tx, batch));
+    }
   }
   const rows = changes.filter(({ table }) => roleOf(parts, table).owner !== 'timers');
   // As in the store, a row that is already expired when it is written stays until the next batch.

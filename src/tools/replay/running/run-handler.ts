@@ -1,6 +1,8 @@
 import type { NextIdOptions } from '../../../txn/transaction-types.js';
 import { copyPlain } from '../../../codecs/values/plain-data.js';
 import { toMemoirError } from '../../../codecs/bytes/value-error.js';
+import { TIMER_STATEMENTS } from '../../../features/timers/timer-statements.js';
+import { timerWriterOf, type Schedulable } from '../../../features/timers/timer-writer.js';
 import type { AnyBatch } from '../../../log/batch.js';
 import { MemoirError } from '../../../platform/errors.js';
 import { ignoreRejection, isThenable } from '../../../platform/async/promises.js';
@@ -17,6 +19,7 @@ export function runHandler(
   rerun: Rerun,
   batch: AnyBatch,
   numbers: OriginalNumbers,
+  definitions: Schedulable,
 ): unknown {
   const tx = PublicTransaction.openOf(facade);
   const { offset, at, id = '' } = rerun.run;
@@ -31,6 +34,8 @@ export function runHandler(
     tx.nextId(name, options);
     return draw(name, (options as NextIdOptions | undefined)?.atLeast);
   };
+  // The handler schedules the commands of the replay, which the fork need not have.
+  Object.defineProperty(facade, TIMER_STATEMENTS, { get: () => timerWriterOf(tx, definitions) });
   const value = checkCommand(facade, rerun.execute(facade as never));
   if (isThenable(value)) {
     ignoreRejection(value);

@@ -9,10 +9,19 @@ import type { OpenTransaction } from '../../../txn/transaction.js';
 import { changeOf } from '../../../txn/writes/row-change.js';
 import { copyRow } from './bookkeeping.js';
 
-/** Repeats a timer's firing in the fork, if the fork has a timer with the same key and time. */
-export function repeatFiring(tx: OpenTransaction, { key, before, after }: AnyChange, events: EventDefinitions): void {
+/** The fork's timer with the key and the time of one that the store has fired. */
+export function firedTimer(tx: OpenTransaction, { key, before }: AnyChange): TimerRow | undefined {
   const timer = tx.writer(TIMERS_TABLE).get(key) as TimerRow | undefined;
-  if (timer === undefined || timer.at !== before!['at']) return;
+  return timer?.at === before!['at'] ? timer : undefined;
+}
+
+/** Repeats a firing with the fork's timer, which may have another event. */
+export function repeatFiring(
+  tx: OpenTransaction,
+  timer: TimerRow,
+  { after }: AnyChange,
+  events: EventDefinitions,
+): void {
   fireTimer(tx, timer, timer.repeat === undefined ? undefined : (after as TimerRow | undefined)?.at, events);
 }
 

@@ -2,8 +2,8 @@
  * Writes the folders of a new format: `npx tsx test/golden/generators/formats/make.ts format-1`, or `events-1` for a
  * store with events, `ids-2` for one with generated ids, `erased-3` for one with erased values, `streams-4` for one
  * with streams as state, `streams-5` for one with both, or `releases-6` and `releases-7` for several releases, without
- * and with an erasure, or `timers-6` for one with timers. Existing folders are never written again: they stand for the
- * data of users.
+ * and with an erasure, `timers-6` for one with timers, or `command-timers` for timers that run commands. Existing
+ * folders are never written again: they stand for the data of users.
  */
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,7 +15,7 @@ import { writeErased } from './erased-history.js';
 import { writeIds } from './id-history.js';
 import { eventTables, goldenEvents, writeEvents } from './event-history.js';
 import { goldenTables, timeAfter, write } from './history.js';
-import { writeTimers } from './timer-history.js';
+import { writeCommandTimers, writeTimers } from './timer-history.js';
 import { writeReleases } from './three-releases.js';
 import { streamOptions, writeStreams } from './stream-history.js';
 
@@ -38,6 +38,8 @@ for (const codec of [avro, json]) {
     await writeReleases(log, name === 'releases-7');
   } else if (name.startsWith('timers')) {
     await writeTimers(log);
+  } else if (name === 'command-timers') {
+    await writeCommandTimers(log);
   } else if (name.startsWith('ids')) {
     const store = await openStore({ tables: eventTables, log });
     await writeIds(store);

@@ -1,0 +1,49 @@
+// What a release needs to run the command of a timer, shared by stores and state machines.
+
+import { COMMANDS_NOTE } from '../../codecs/schema-history/carried-note.js';
+import { definitionDigest, digestOf } from '../../codecs/schema-history/digests.js';
+import { shapeOf } from '../../codecs/shapes/shape-from-codec.js';
+import type { OutcomeRules } from '../../core/outcome-rules.js';
+import { MemoirError, releaseTooOld, show } from '../../platform/errors.js';
+import type { EntryInfo } from '../commands/command-types.js';
+import type { CommandSettings } from '../commands/commands-feature.js';
+import { runInTransaction } from '../commands/own-calls.js';
+import { commandOfTimer, type TimerRow } from './timer-row.js';
+
+export type TimerCommands = CommandSettings & { readonly rules: OutcomeRules };
+
+/** A copy of the input, in its current version. Throws if this release lacks the command, or cannot read the input. */
+export function inputOfTimer(row: TimerRow, { commandInputs, rules }: TimerCommands): unknown {
+  const { version, data } = row;
+  const name = commandOfTimer(row)!;
+  const path = `commands.${name}`;
+  // Under the rules of 0.12, other nodes may be unable to run it.
+  const coder = rules.version >= 1 ? commandInputs.get(name) : undefined;
+  if (coder === undefined)
+    throw new MemoirError('DefinitionInvalid', `this release has no command ${show(name)}`, { path });
+  if (version <= coder.version) return coder.decode(version, coder.encodeOutput(data['input'], version));
+  const reason = `command ${name}: was scheduled in version ${version}, which this release does not have`;
+  throw releaseTooOld(reason, reason, { path });
+}
+
+/** Runs the command of a timer, if it has one. Call it after `fireTimer`, since it may set the same key again. */
+export function runCommandOf(
+  tx: { readonly at: number },
+  row: TimerRow,
+  settings: TimerCommands,
+  entry?: EntryInfo,
+): void {
+  const name = commandOfTimer(row);
+  if (name === undefined) return;
+  const input = inputOfTimer(row, settings);
+  runInTransaction(tx, settings.commands.get(name)!, input, `memoir.timer:${row.serial}:${row.at}`, entry);
+}
+
+/** What a release records of its commands, among the names of `repeats`. If that is new, waiting timers are checked. */
+export function commandsNote({ commands, rules }: TimerCommands): readonly string[] {
+  if (commands.size === 0 || rules.version < 1) return [];
+  const inputs = Array.from(commands, ([name, { codec, options }]) => {
+    return `${name} ${definitionDigest({ name, version: options.version ?? 1, row: shapeOf(codec) })}`;
+  });
+  return [COMMANDS_NOTE + digestOf(inputs.sort().join('\n'))];
+}

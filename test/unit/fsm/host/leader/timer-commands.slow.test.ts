@@ -1,0 +1,77 @@
+import { expect, it } from 'vitest';
+import * as z from 'zod';
+
+import { commandOn } from '../../../../../src/entries/commands.js';
+import { listTimers, schedule } from '../../../../../src/entries/index.js';
+import { deployingCluster } from '../../../../support/state-machines/deploys.js';
+import { ada, ledger, ledgerCluster, totals } from '../../../../support/state-machines/ledger.js';
+import { testCluster, type TestNode } from '../../../../support/state-machines/nodes.js';
+import { cancel, command, Order, orders, place, timesIn } from '../../../../support/stores/timed-orders.js';
+
+const HOUR_MS = 3_600_000;
+const times = (node: TestNode) => node.read(timesIn);
+
+it('runs each command once through a change of leader', async () => {
+  const { open, skews } = testCluster();
+  const ids = ['n1', 'n2', 'n3'];
+  const nodes: TestNode[] = [];
+  for (const id of ids) nodes.push(await open(id, orders));
+  for (const node of nodes) await node.waitForRelease();
+  const keys = Array.from({ length: 300 }, (_, i) => `o${i}`);
+  await Promise.all(keys.map((id) => nodes[0]!.run('place', { id, at: Date.now() + HOUR_MS })));
+  for (const id of ids) skews.set(id, 2 * HOUR_MS);
+  await nodes[0]!.run('place', { id: 'rejected', at: 0 });
+  await nodes[0]!.close();
+  await expect.poll(() => nodes[2]!.read((db) => listTimers(db)), { timeout: 10_000 }).toEqual([]);
+  expect(await times(nodes[1]!)).toEqual(Object.fromEntries(keys.map((id) => [id, 1])));
+});
+
+it('activates a release without the command only when its timers have fired', async () => {
+  const { open, skews } = testCluster();
+  const old = await open('n1', orders);
+  await old.run('place', { id: 'a', at: Date.now() + HOUR_MS });
+  await old.close();
+  const node = await open('n1', { ...orders, commands: { place }, release: 2, previous: orders });
+  const problem = expect.stringContaining('this release has no command "cancel"');
+  await expect.poll(() => node.status().activation).toMatchObject({ state: 'waiting', problem });
+  skews.set('n1', 2 * HOUR_MS);
+  await node.waitForRelease();
+  expect(await times(node)).toEqual({ a: 1 });
+});
+
+it('parks a timer in a rollback, and runs the handler of the next release that has its command', async () => {
+  const { deploy, skews } = deployingCluster();
+  const rollback = { ...orders, commands: { place } };
+  await deploy(rollback);
+  await (await deploy(orders)).run('place', { id: 'a', at: Date.now() + HOUR_MS });
+  const rolledBack = await deploy(rollback);
+  skews.set('n1', 2 * HOUR_MS);
+  await expect.poll(() => rolledBack.read((db) => listTimers(db, { parked: true }).length)).toBe(1);
+  const fixed = command(Order, (tx, { id }) => void tx.cancelled.put({ id, times: 7 }));
+  const node = await deploy({ ...orders, commands: { cancel: fixed, other: cancel } });
+  await expect.poll(() => times(node)).toEqual({ a: 7 });
+});
+
+it('waits for a rebuild without filling the log', async () => {
+  const later = commandOn(ledger.tables, ledger.events)(z.null(), (tx) =>
+    schedule(tx, ledger.commands.total, 'ada', { at: 0 }),
+  );
+  const commands = { ...ledger.commands, later };
+  const { deploy, leader } = await ledgerCluster({ commands, projections: [totals()] });
+  await leader().run('pay', ada(1));
+  let isBroken = true;
+  const failing = totals(2, () => {
+    if (isBroken) throw new Error('broken fold');
+  });
+  await deploy({ commands, rebuild: 'online', projections: [failing] });
+  const { offset } = await leader().run('later', null);
+  const { store } = leader();
+  const firings = () =>
+    Array.from({ length: store.head - offset }, (_, i) => store.batch(offset + i + 1).meta)
+      .filter((meta) => meta['command'] === 'memoir.fire-timer')
+      .map((meta) => meta['outcome']);
+  await expect.poll(firings).toEqual(['skipped']);
+  for (let i = 0; i < 5; i++) await leader().run('pay', ada(1));
+  isBroken = false;
+  await expect.poll(firings, { timeout: 20_000 }).toEqual(['skipped', 'accepted']);
+});
