@@ -70,8 +70,14 @@ function warnOfOmitted({ options }: FullSettings, given: GivenOptions, warn: War
 }
 
 function inheritedOptions({ options, linker, machine, commands }: FullSettings, hasDefinitions: boolean) {
-  const inherited = { ...options, tables: linker.tables, commands: Object.fromEntries(commands) };
-  if (hasDefinitions) for (const name of DEFINITIONS) delete inherited[name];
+  // The commands of a node may have changed since it was opened.
+  const inherited: FullSettings['options'] = {
+    ...options,
+    tables: linker.tables,
+    commands: Object.fromEntries(commands),
+  };
+  if (hasDefinitions)
+    for (const name of [...DEFINITIONS, 'commands', 'record']) Reflect.deleteProperty(inherited, name);
   const dropsAll = machine !== undefined && inherited.drop === undefined;
   return dropsAll ? { ...inherited, drop: DROP_UNDEFINED } : inherited;
 }
