@@ -104,8 +104,8 @@ export class Releases {
   }
 
   /** Switches to a node's next release, which has the same tables. @param written the store's schema until now */
-  continueAs({ nodeRelease, drop = [], repeats }: Definitions, written: StoreSchema): void {
-    this.own = { ...this.own, nodeRelease, drop, repeats };
+  continueAs({ nodeRelease, drop = [] }: Definitions, written: StoreSchema): void {
+    this.own = { ...this.own, nodeRelease, drop };
     this.start([written]);
   }
 

@@ -5,6 +5,7 @@ import type { Codec } from '../../codecs/values/codec.js';
 import { checkInputSize } from '../../codecs/values/input-limits.js';
 import { TraversalLimits } from '../../codecs/values/traversal-limits.js';
 import { normalizerOf } from '../../codecs/values/validate-and-copy.js';
+import { messageOf } from '../../platform/error-message.js';
 import { invalidDefinition, MemoirError } from '../../platform/errors.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import type { AnyCommand, CommandRecordingOptions } from '../commands/command-types.js';
@@ -56,7 +57,7 @@ function checkRule({ engine }: OpenTransaction, rule: PersonalRule, codec: Codec
   try {
     normalizerOf(codec)(erased, new TraversalLimits('RowInvalid'));
   } catch (error) {
-    const { message } = toMemoirError(error, 'the erased input');
+    const message = messageOf(toMemoirError(error, 'the erased input'));
     throw invalidDefinition(`${rule.path}.fields`, `must leave an input that a timer can run: ${message}`);
   }
 }

@@ -39,9 +39,9 @@ export function runCommandOf(
   runInTransaction(tx, settings.commands.get(name)!, input, `memoir.timer:${row.serial}:${row.at}`, entry);
 }
 
-/** What a release records of its commands, among the names of `repeats`. If that is new, waiting timers are checked. */
-export function commandsNote({ commands, rules }: TimerCommands): readonly string[] {
-  if (commands.size === 0 || rules.version < 1) return [];
+/** What a store records of its commands, among the names of `repeats`. If that is new, waiting timers are checked. */
+export function commandsNote({ commands }: CommandSettings): readonly string[] {
+  if (commands.size === 0) return [];
   const inputs = Array.from(commands, ([name, { codec, options }]) => {
     return `${name} ${definitionDigest({ name, version: options.version ?? 1, row: shapeOf(codec) })}`;
   });

@@ -6,9 +6,6 @@ import type { Emitter } from '../../txn/transaction-types.js';
 import type { InputOf } from '../commands/command-types.js';
 import type { ScheduleOptions } from './timer-types.js';
 
-/** The `tx` of a transaction or a command. */
-type Scheduler = { readonly at: number; random(): number };
-
 /**
  * Sets a timer that runs a command. When it is due, one transaction removes the timer and runs the handler, exactly
  * once, as the user `memoir.node`. A `Rejection` undoes the handler's writes and completes that firing: its batch has
@@ -38,8 +35,8 @@ type Scheduler = { readonly at: number; random(): number };
  * console.log(store.stats().timers?.waiting); // 1
  * ```
  */
-export function schedule<C extends { readonly handler: (...args: never) => unknown }>(
-  tx: Scheduler,
+export function schedule<E extends Events, C extends { readonly handler: (...args: never) => unknown }>(
+  tx: Emitter<E>,
   command: C,
   input: InputOf<C>,
   options: Omit<ScheduleOptions, 'stream'>,
@@ -110,7 +107,7 @@ export function schedule(tx: unknown, what: unknown, data: unknown, options: unk
  * });
  * ```
  */
-export function unschedule(tx: Scheduler, key: string): void {
+export function unschedule<E extends Events>(tx: Emitter<E>, key: string): void {
   statementsOf(tx, 'unschedule').unschedule(key);
 }
 
@@ -133,7 +130,7 @@ export function unschedule(tx: Scheduler, key: string): void {
  * });
  * ```
  */
-export function retryTimer(tx: Scheduler, key: string): void {
+export function retryTimer<E extends Events>(tx: Emitter<E>, key: string): void {
   statementsOf(tx, 'retryTimer').retry(key);
 }
 

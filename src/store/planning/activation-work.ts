@@ -9,7 +9,7 @@ import { DELIVERIES_TABLE, TIMERS_TABLE } from '../../codecs/schema/table-roles.
 import type { DeliveryRow } from '../../features/effects/outbox-tables.js';
 import { unlessIncompatible } from '../../features/release-order/refused-release.js';
 import type { MachineSetup } from '../../features/state-machines/machine-setup.js';
-import type { TimerRow } from '../../features/timers/timer-row.js';
+import { commandOfTimer, type TimerRow } from '../../features/timers/timer-row.js';
 import { UnknownTables } from '../../log/format/unknown-tables.js';
 import { deliveryWork, StrandedWork, timerWork, waitingRows, type Work } from './waiting-work.js';
 
@@ -29,16 +29,17 @@ export function strandedWorkSearch(active: MachineSetup, next: MachineSetup): (n
     if (rows.length === 0) return undefined;
     const { mapping, hasKnownSchema } = next.hosted.conversionFrom(active.hosted.schema);
     const { releases } = mapping.current;
-    // A rollback parks such work, until a release can do it. Besides the schema, timers need `repeats` and commands,
-    // whose earlier sets are recorded. Deliveries need handlers, so with an unchanged schema the release counts as new.
-    const isEarlier =
-      table === TIMERS_TABLE
-        ? hasSeenRepeats(releases!) !== false
-        : schemaDigest(mapping.current) !== schemaDigest(mapping.written);
-    if (hasKnownSchema && isEarlier) return undefined;
+    // A rollback parks such work, until a release can do it. Besides the schema, events of timers need `repeats`, whose
+    // earlier names are recorded. Commands and deliveries need handlers, so with an unchanged schema the release counts
+    // as new.
+    const hasOtherSchema = schemaDigest(mapping.current) !== schemaDigest(mapping.written);
+    const hasEarlierRepeats = hasSeenRepeats(releases!) !== false;
+    const isLeft = (row: Row): boolean =>
+      table === TIMERS_TABLE && commandOfTimer(row as TimerRow) === undefined ? hasEarlierRepeats : hasOtherSchema;
     const convert = eventRowConverter(mapping, table);
     const stranded = new StrandedWork({ drop: [], releases });
     for (const row of rows) {
+      if (hasKnownSchema && isLeft(row)) continue;
       stranded.add(workOf(convert({ row, unknown: [] }).row));
       const [problem] = stranded.problems;
       if (problem !== undefined) return `${problem}. ${advice}`;

@@ -50,8 +50,9 @@ export function checkReleaseOfSnapshot(
   state: WorkState,
   upgrades: readonly UpgradeDefinition[],
 ): void {
-  if (isNew(settings)) for (const _ of checkNamesIn(snapshot, settings, upgrades));
-  if (!mustAccount(settings) || (!isNew(settings) && hasSeenRepeats(settings.releases!) !== false)) return;
+  if (!isNew(settings)) return;
+  for (const _ of checkNamesIn(snapshot, settings, upgrades));
+  if (!mustAccount(settings)) return;
   const stranded = new StrandedWork(settings);
   for (const work of waitingWork(state, settings)) stranded.add(work);
   stranded.refuse();

@@ -44,7 +44,7 @@ it.each([avro, json])(
       outcome: 'rejected',
       timer: { at: 100, command: 'greet', key: 'rejected' },
     });
-    await store.erase('people', 'p1');
+    await store.erase({ table: 'people', key: 'p1' });
     for (const file of readdirSync(dir)) expect(readFileSync(join(dir, file), 'latin1')).not.toContain('Countess');
     await store.fireTimers();
     expect(Array.from(store.now().greetings.scan(), ({ text }) => text)).toEqual(['ran', 'Bob', 'someone', 'Bob']);

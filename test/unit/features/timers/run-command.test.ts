@@ -9,7 +9,6 @@ import {
   listTimers,
   openStore,
   planRelease,
-  readSnapshot,
   retryTimer,
   schedule,
   table,
@@ -196,12 +195,10 @@ describe('a new release', () => {
     ['has an upcast that fails', { cancel: upcast(() => ({})) }],
   ])('is refused if it %s, until it drops the timers', async (_, commands) => {
     const { run, log } = releaseFolder();
-    const snapshot = await run<Uint8Array>(first, set, (store) => store.snapshot().toBytes());
+    await run(first, set);
     const refusal = { reason: 'WorkStranded', message: expect.stringContaining('drop: ["timers:cancel"]') };
     await expect(run({ ...base, commands })).rejects.toMatchObject(refusal);
     expect((await planRelease({ ...base, commands, log })).problems).toEqual([refusal.message]);
-    const verified = await readSnapshot(snapshot);
-    expect(() => createStore({ ...base, commands, snapshot: verified })).toThrow(expect.objectContaining(refusal));
     await run({ ...base, commands, drop: ['timers:cancel'] });
     expect(await run(first, fire, times)).toEqual({});
   });
@@ -243,7 +240,7 @@ describe('an erasure', () => {
     ],
   ])('changes the input and the key of a timer %s', async (_, options, input) => {
     const { store, sent } = mailing(options, { person: 'p1', ...input });
-    await store.erase('people', 'p1');
+    await store.erase({ table: 'people', key: 'p1' });
     expect(listTimers(store.now())).toMatchObject([{ key: 'people-erased' }]);
     await store.fireTimers();
     expect(sent).toEqual([{ person: expect.any(String), email: 'erased' }]);
@@ -254,7 +251,7 @@ describe('an erasure', () => {
 
   it('is refused if an undeclared input has a value that no search finds', async () => {
     const { store } = mailing({}, { person: 'p1', email: 'ada@example.com', age: 36 });
-    await expect(store.erase('people', 'p1')).rejects.toThrow('mail');
+    await expect(store.erase({ table: 'people', key: 'p1' })).rejects.toThrow('mail');
   });
 
   it('cannot make an input invalid', () => {

@@ -43,12 +43,13 @@ it('parks a timer in a rollback, and runs the handler of the next release that h
   const { deploy, skews } = deployingCluster();
   const rollback = { ...orders, commands: { place } };
   await deploy(rollback);
-  await (await deploy(orders)).run('place', { id: 'a', at: Date.now() + HOUR_MS });
+  const release = { ...orders, events: { Cancelled: Order } };
+  await (await deploy(release)).run('place', { id: 'a', at: Date.now() + HOUR_MS });
   const rolledBack = await deploy(rollback);
   skews.set('n1', 2 * HOUR_MS);
   await expect.poll(() => rolledBack.read((db) => listTimers(db, { parked: true }).length)).toBe(1);
   const fixed = command(Order, (tx, { id }) => void tx.cancelled.put({ id, times: 7 }));
-  const node = await deploy({ ...orders, commands: { cancel: fixed, other: cancel } });
+  const node = await deploy({ ...release, commands: { cancel: fixed, other: cancel } });
   await expect.poll(() => times(node)).toEqual({ a: 7 });
 });
 
