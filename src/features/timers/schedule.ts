@@ -6,6 +6,9 @@ import type { Emitter } from '../../txn/transaction-types.js';
 import type { InputOf } from '../commands/command-types.js';
 import type { ScheduleOptions } from './timer-types.js';
 
+/** The `tx` of a transaction or a command, in a store with or without events. */
+type Scheduler<E extends Events> = Emitter<E> | { nextId(name: string): number };
+
 /**
  * Sets a timer that runs a command. When it is due, one transaction removes the timer and runs the handler, exactly
  * once, as the user `memoir.node`. A `Rejection` undoes the handler's writes and completes that firing: its batch has
@@ -36,7 +39,7 @@ import type { ScheduleOptions } from './timer-types.js';
  * ```
  */
 export function schedule<E extends Events, C extends { readonly handler: (...args: never) => unknown }>(
-  tx: Emitter<E>,
+  tx: Scheduler<E>,
   command: C,
   input: InputOf<C>,
   options: Omit<ScheduleOptions, 'stream'>,
@@ -107,7 +110,7 @@ export function schedule(tx: unknown, what: unknown, data: unknown, options: unk
  * });
  * ```
  */
-export function unschedule<E extends Events>(tx: Emitter<E>, key: string): void {
+export function unschedule<E extends Events>(tx: Scheduler<E>, key: string): void {
   statementsOf(tx, 'unschedule').unschedule(key);
 }
 
@@ -130,7 +133,7 @@ export function unschedule<E extends Events>(tx: Emitter<E>, key: string): void 
  * });
  * ```
  */
-export function retryTimer<E extends Events>(tx: Emitter<E>, key: string): void {
+export function retryTimer<E extends Events>(tx: Scheduler<E>, key: string): void {
   statementsOf(tx, 'retryTimer').retry(key);
 }
 

@@ -77,7 +77,8 @@ it.each(['memory', 'a folder', 'a cluster'])('cancels the orders that are not pa
   const members = (await open(where)) as readonly App[];
   const app = members[0]!;
   const reader = members.at(-1)!;
-  const count = (status: string) => reader.read((db) => [...db.orders.scan()].filter((row) => row.status === status).length);
+  const count = (status: string) =>
+    reader.read((db) => [...db.orders.scan()].filter((row) => row.status === status).length);
   for (let n = 0; n < STOCK; n++) {
     const id = `order-${n}`;
     await app.run('reserve', { id, payWithinMs: n % 2 === 0 ? 600_000 : 100 }, { id: `reserve-${id}` });
@@ -87,5 +88,8 @@ it.each(['memory', 'a folder', 'a cluster'])('cancels the orders that are not pa
   await expect.poll(() => reader.read((db) => listTimers(db))).toEqual([]);
   await expect(app.run('pay', { id: 'order-1' })).rejects.toMatchObject({ code: 'NotPayable' });
   const last = () => app.run('reserve', { id: 'last', payWithinMs: 600_000 }, { id: 'reserve-last' });
-  expect([await last(), await last()]).toMatchObject([{ value: STOCK / 2 - 1 }, { value: STOCK / 2 - 1, repeated: true }]);
+  expect([await last(), await last()]).toMatchObject([
+    { value: STOCK / 2 - 1 },
+    { value: STOCK / 2 - 1, repeated: true },
+  ]);
 });

@@ -249,9 +249,10 @@ describe('an erasure', () => {
     );
   });
 
-  it('is refused if an undeclared input has a value that no search finds', async () => {
+  it('is incomplete if an undeclared input has a value that no search finds', async () => {
     const { store } = mailing({}, { person: 'p1', email: 'ada@example.com', age: 36 });
-    await expect(store.erase({ table: 'people', key: 'p1' })).rejects.toThrow('mail');
+    const receipt = await store.erase({ table: 'people', key: 'p1' });
+    expect(receipt).toMatchObject({ isComplete: false, undeclared: [{ kind: 'command', name: 'mail' }] });
   });
 
   it('cannot make an input invalid', () => {
