@@ -1,5 +1,5 @@
-// Projections, commands and `repeats` are no part of the schema history. So each writer's note carries on what a later release
-// has to know about them.
+// Projections, commands and `repeats` are no part of the schema history. So each writer's note carries on what a
+// later release has to know about them.
 
 import type { WriterNote } from '../schema/writer-note.js';
 import { identitiesNamed } from './drop-names.js';

@@ -48,7 +48,7 @@ export interface Definitions extends StoreSchema {
   readonly prefersOwnNames?: boolean;
   /** The name of the effect and the event type of each handler. */
   readonly handlers?: readonly (readonly [effect: string, event: string])[] | undefined;
-  /** For the writer's note, not for the history: the projections, and the sorted names in `repeats` followed by the digest of the commands. */
+  /** For the writer's note, not for the history: the projections, and the names in `repeats` with `COMMANDS_NOTE`. */
   readonly projections?: readonly FoldingProjection[];
   readonly repeats?: readonly string[] | undefined;
 }

@@ -12,7 +12,7 @@ export class MissedEvents {
   }
 
   /** True if a command has missed events, so that no timer can fire before they are loaded. */
-  get exist(): boolean {
+  exist(): boolean {
     return this.#streams.size > 0;
   }
 
@@ -22,9 +22,9 @@ export class MissedEvents {
     try {
       handler();
     } catch (error) {
-      if (!this.exist) throw error;
+      if (!this.exist()) throw error;
     }
-    if (this.exist) throw new MemoirError('Aborted', 'the command needs events that are not in memory');
+    if (this.exist()) throw new MemoirError('Aborted', 'the command needs events that are not in memory');
   }
 
   /** Repeats `fire` until no command misses events, and returns all outcomes. */
@@ -35,7 +35,7 @@ export class MissedEvents {
 
   async #repeat<A>(events: OldEvents, fire: () => A[] | Promise<A[]>): Promise<A[]> {
     const outcomes = await fire();
-    while (this.exist) {
+    while (this.exist()) {
       for (const stream of this.#streams) await events.load(stream, undefined, () => undefined);
       this.#streams.clear();
       outcomes.push(...(await fire()));

@@ -156,13 +156,13 @@ export class TimerRunner implements DueWork {
   #fireFirst(time: number, missed: MissedEvents): Outcome {
     const { timerQueue, transactions, streams, settings } = this.#parts;
     // A subscriber of the batch before may have closed the store.
-    if (!streams.isOpen || missed.exist) return { kind: 'none' };
+    if (!streams.isOpen || missed.exist()) return { kind: 'none' };
     const [row] = timerQueue.due(time, 1);
     if (row === undefined) return { kind: 'none' };
     try {
       return this.#fireOrReject(row, time, missed);
     } catch (cause) {
-      if (missed.exist) return { kind: 'none' };
+      if (missed.exist()) return { kind: 'none' };
       if (cause instanceof MemoirError && STORE_FAILURES.has(cause.code)) throw cause;
       const error = (hasDefinitionsFor(row, settings) ? '' : LEFT_PREFIX) + storedMessage(cause);
       transactions.append((tx) => parkTimer(tx, row, error), { parkedTimer: row.timerKey });

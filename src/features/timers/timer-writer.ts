@@ -130,8 +130,8 @@ export function timerWriterOf(tx: OpenTransaction, definitions: Schedulable): Ti
 }
 
 /**
- * A timer that the command of a timer sets is due after that transaction. Otherwise, a command that schedules itself for
- * a past time would always be first, and no other timer would fire.
+ * A timer that the command of a timer sets is due after that transaction. Otherwise, a command that schedules itself
+ * for a past time would always be first, and no other timer would fire.
  */
 function notBeforeNextRound(tx: OpenTransaction, at: number): number {
   const { timer } = tx.meta;
@@ -167,7 +167,7 @@ function checkSize(timer: NewTimer): void {
   const actual = sizeOf(timer);
   if (actual <= TIMER_BYTES_MAX) return;
   const message =
-    `the timer for ${show(nameOfId(timer.type))} has about ${actual} bytes, and the limit is ${TIMER_BYTES_MAX}: keep large ` +
-    'data in a row, and give the timer its key';
+    `the timer for ${show(nameOfId(timer.type))} has about ${actual} bytes, and the limit is ${TIMER_BYTES_MAX}: ` +
+    'keep large data in a row, and give the timer its key';
   throw new MemoirError('RowTooLarge', message, { limit: TIMER_BYTES_MAX, actual });
 }

@@ -1,6 +1,7 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import * as z from 'zod';
 
+import { valueCoder } from '../../../../src/codecs/schema/value-coder.js';
 import { commandOn, Rejection } from '../../../../src/entries/commands.js';
 import { createFsm } from '../../../../src/entries/fsm.js';
 import {
@@ -12,10 +13,12 @@ import {
   retryTimer,
   schedule,
   table,
+  unschedule,
   type MemoirError,
 } from '../../../../src/entries/index.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
 import { replay } from '../../../../src/entries/replay.js';
+import { encodeCommand } from '../../../../src/fsm/command-encoding.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { holdBuild, orders as sales, spent } from '../../../support/stores/online-rebuilds.js';
 import { releaseFolder, type Work } from '../../../support/stores/releases.js';
@@ -319,6 +322,22 @@ describe('a state machine', () => {
         { key: 'again', at: 31 },
       ],
     ]);
+  });
+
+  it.each([
+    ['set', 'EventUnknown'],
+    ['list', 'OptionInvalid'],
+    ['unset', 'OptionInvalid'],
+  ])('keeps the outcome of an entry of 0.12 that tries to %s a timer without events', (name, code) => {
+    const commands = {
+      cancel,
+      set: command(z.null(), (tx) => schedule(tx, cancel, { id: 'a' }, { at: 0 })),
+      list: command(z.null(), (tx) => listTimers(tx).length),
+      unset: command(z.null(), (tx) => unschedule(tx, 'a')),
+    };
+    using machine = createFsm({ tables, commands, previous: {}, onError() {} });
+    const data = encodeCommand({ name, version: 1, at: 1, input: valueCoder(z.null()).encode(null) });
+    expect(machine.apply({ index: 1, term: 1, data })).toMatchObject({ status: 'rejected', code });
   });
 
   describe('in a replay', () => {

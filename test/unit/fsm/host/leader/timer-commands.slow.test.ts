@@ -65,7 +65,7 @@ it('waits for a rebuild without filling the log', async () => {
     if (isBroken) throw new Error('broken fold');
   });
   await deploy({ commands, rebuild: 'online', projections: [failing] });
-  const { offset } = await leader().run('later', null);
+  const { offset } = await leader().run('later' as never, null as never);
   const { store } = leader();
   const firings = () =>
     Array.from({ length: store.head - offset }, (_, i) => store.batch(offset + i + 1).meta)
