@@ -27,7 +27,7 @@ export class DefinitionGate {
   readonly #guard: CommandGuard;
   readonly #skipsUnknown: boolean;
 
-  /** @param skipsUnknown true if a machine skips a command that it lacks, so that those that have it must skip it too */
+  /** @param skipsUnknown true if a machine skips a command that it lacks, so that its peers must skip it too */
   constructor(setup: MachineSetup, definitions: MachineDefinitions, guard: CommandGuard, skipsUnknown: boolean) {
     this.#setup = setup;
     this.#definitions = setup.compareDefinitions(definitions);

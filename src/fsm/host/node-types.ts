@@ -202,7 +202,7 @@ export interface DeleteHistoryOptions extends RequestOptions {
 export interface NodeRestoreOptions extends RequestOptions {
   /**
    * False restores only the state of a backup folder. Its events and past states are lost, and subscriptions need a
-   * seek. A node without `log` requires that, and so does a backup whose history is damaged. Default: true for a folder.
+   * seek. A node without `log` requires that, and so does a damaged history. Default: true for a folder.
    */
   readonly keepHistory?: boolean;
   /** Restores during a dispute even if the backup lacks commands that the cluster has accepted. Default: false. */

@@ -29,7 +29,7 @@ export async function checkNewRelease(parts: FullParts, log: ReadableLog): Promi
     finish();
   }
   if (!mustAccount(settings)) return;
-  // The schema history records neither `keepRows` nor `repeats`, so a known release can differ in them.
+  // The schema history records neither `keepRows`, `repeats` nor commands, so a known release can differ in them.
   for (const one of settings.projections) if (!one.keepRows) checkRefold(one, settings, metadata.sequences);
   if (written === undefined && hasSeenRepeats(settings.releases!) !== false) return;
   const stranded = new StrandedWork(settings);

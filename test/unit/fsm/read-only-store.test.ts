@@ -11,6 +11,7 @@ it('the store of a state machine has all methods of a store except those that wr
   const writes = [
     'transact',
     'transactAsync',
+    'run',
     'undo',
     'merge',
     'together',

@@ -162,7 +162,7 @@ it('keeps its ids when a folder moves into a cluster', async () => {
   await store.run('flag', 'reject');
   await store.close();
   await using node = await openNode({ ...definitions, consensus: localCluster().member('a') });
-  await node.restore(fileLog({ dir }));
+  await node.restore(fileLog({ dir }), { keepHistory: false });
   expect(await outcomeOf(node.run('add', 'a', { id: 'added' }))).toEqual({ value: 'a', repeated: true });
   expect(await outcomeOf(node.run('fail', 'reject', { id: 'rejected' }))).toEqual({ ...NO, repeated: true });
   expect(await outcomeOf(node.run('add', 'b', { id: 'added' }))).toEqual(rejected('Conflict'));
