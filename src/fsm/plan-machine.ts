@@ -18,7 +18,6 @@ import {
   refuseDropAll,
   STORE_OPTIONS,
   WriteSets,
-  type MachineDefinitions,
   type MachineSettings,
   type MachineSetup,
   type Store,
@@ -27,7 +26,7 @@ import {
 import { CommandGuard } from './command-guard.js';
 import { DefinitionGate } from './definition-gate.js';
 import type { AnyFsmOptions } from './fsm-options.js';
-import { EntryApplier } from './entry-applier.js';
+import { EntryApplier, type EntryApplierParts } from './entry-applier.js';
 import { OUTBOX, outboxCommand } from './outbox-command.js';
 import { checkPreviousOptions } from './previous-options.js';
 import { ReplicatedFsm } from './replicated-fsm.js';
@@ -60,13 +59,10 @@ export interface MachinePlan {
   readonly complete: (store: Store<Tables>) => ReplicatedFsm;
 }
 
-const STORE_DEFAULTS = { idWindow: 1, drop: DROP_UNDEFINED } as const;
-const STORE_FIXED = { expiry: 'transactions', timers: 'manual' } as const;
-
 /** @throws `DefinitionInvalid` */
 export function planMachine(options: MachineOptions, hosting: Hosting | undefined): MachinePlan {
   checkOptions(options, hosting !== undefined);
-  const { commands, effects, skipBackfill, rebuild: _, record, onInvalid, contiguous, previous, ...rest } = options;
+  const { effects, skipBackfill, previous, rebuild: _, record: _r, onInvalid: _o, contiguous: _c, ...rest } = options;
   const isActive = hosting?.isActive === true;
   const development = options.mode !== 'production';
   const unrecorded = { ...checkPreviousOptions(previous), development };
@@ -85,53 +81,55 @@ export function planMachine(options: MachineOptions, hosting: Hosting | undefine
     attach: (given) => void (attached = given),
   };
   const storeOptions = {
-    ...STORE_DEFAULTS,
+    idWindow: 1,
+    drop: DROP_UNDEFINED,
     ...rest,
-    commands,
     ...(isActive && effects !== undefined && { effects }),
     ...unguardedOnError(options),
     stateHash: options.stateHash ?? true,
     clock: () => now,
-    ...STORE_FIXED,
+    expiry: 'transactions',
+    timers: 'manual',
     [MACHINE]: machine,
   } as const;
-  const complete = (store: Store<Tables>): ReplicatedFsm => {
-    const setup = attached!;
-    const setTime = (at: number): void => void (now = at);
-    const writeSets = hosting && new WriteSets(store, setTime);
-    const own = commands as Readonly<Record<string, AnyCommand>>;
-    const gate = isActive ? undefined : new DefinitionGate(setup, digestedBy(options), guard, onInvalid === 'skip');
-    const applier = new EntryApplier({
-      store,
-      guard,
-      gate,
-      setup,
-      commands: withBuiltInCommands(own, setup, hosting),
-      codec: options.codec ?? json,
-      recorder:
-        isActive && record !== undefined && record !== false ? new CallRecorder(own, record, setup.hosted) : undefined,
-      onInvalid: onInvalid ?? 'halt',
-      hasSameInputs: isActive,
-      givesUser: isActive && machine.rules.version >= 1,
-      contiguous: contiguous ?? false,
-      development,
-      isStrict,
-      purityWatch: setup.hosted.purityWatch,
-      purityCheckEvery: options.checkPurity?.every ?? 0,
-      setTime,
-      writeSets,
-    });
-    return new ReplicatedFsm({ store, applier, guard, gate, setup, writeSets, commandNames: Object.keys(commands) });
+  const setTime = (at: number): void => void (now = at);
+  return {
+    storeOptions,
+    complete: (store) => assemble(options, hosting, { store, setup: attached!, guard, machine, setTime }),
   };
-  return { storeOptions, complete };
 }
 
-function withBuiltInCommands(own: Readonly<Record<string, AnyCommand>>, setup: MachineSetup, hosting?: Hosting) {
-  return new Map(Object.entries({ ...own, ...setupCommands(setup), ...(hosting && nodeCommands(setup)) }));
-}
+type Created = Pick<EntryApplierParts, 'store' | 'setup' | 'guard' | 'setTime'> & { readonly machine: MachineSettings };
 
-function digestedBy({ tables, commands, codec = json }: MachineOptions): MachineDefinitions {
-  return { tables, commands: commands as Readonly<Record<string, AnyCommand>>, codec };
+function assemble(options: MachineOptions, hosting: Hosting | undefined, created: Created): ReplicatedFsm {
+  const { store, setup, guard, machine, setTime } = created;
+  const { tables, codec = json, record = false, onInvalid = 'halt' } = options;
+  const commands = options.commands as Readonly<Record<string, AnyCommand>>;
+  const isActive = hosting?.isActive === true;
+  const writeSets = hosting && new WriteSets(store, setTime);
+  const gate = isActive
+    ? undefined
+    : new DefinitionGate(setup, { tables, commands, codec }, guard, onInvalid === 'skip');
+  const applier = new EntryApplier({
+    store,
+    guard,
+    gate,
+    setup,
+    commands: new Map(Object.entries({ ...commands, ...setupCommands(setup), ...(hosting && nodeCommands(setup)) })),
+    codec,
+    recorder: isActive && record !== false ? new CallRecorder(commands, record, setup.hosted) : undefined,
+    onInvalid,
+    hasSameInputs: isActive,
+    givesUser: isActive && machine.rules.version >= 1,
+    contiguous: options.contiguous ?? false,
+    development: options.mode !== 'production',
+    isStrict: machine.isStrict,
+    purityWatch: setup.hosted.purityWatch,
+    purityCheckEvery: options.checkPurity?.every ?? 0,
+    setTime,
+    writeSets,
+  });
+  return new ReplicatedFsm({ store, applier, guard, gate, setup, writeSets, commandNames: Object.keys(commands) });
 }
 
 function nodeCommands(setup: MachineSetup) {

@@ -14,7 +14,6 @@ export {
 export { isCodecEvent } from '../codecs/definitions/event.js';
 export type { OldEvents } from '../features/events/old-events.js';
 export { nodeReleaseOf } from '../codecs/schema-history/schema-history.js';
-export type { PersonalFields } from '../codecs/definitions/personal-fields.js';
 export type { MergeOptions, MergePreview } from '../features/merge/merge-types.js';
 export { queryWork, type PastWork } from '../features/past-states/read-at.js';
 export { nextBoundary } from '../features/past-states/timeline/intervals.js';
