@@ -123,7 +123,7 @@ function assemble(options: MachineOptions, hosting: Hosting | undefined, created
     givesUser: isActive && machine.rules.version >= 1,
     contiguous: options.contiguous ?? false,
     development: options.mode !== 'production',
-    isStrict: machine.isStrict,
+    isStrict: machine.isStrict!,
     purityWatch: setup.hosted.purityWatch,
     purityCheckEvery: options.checkPurity?.every ?? 0,
     setTime,

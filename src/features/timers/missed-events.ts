@@ -1,4 +1,4 @@
-import { MemoirError } from '../../platform/errors.js';
+import { runWithEvents } from '../commands/execute-call.js';
 import type { EventParts } from '../events/events-feature.js';
 import { oldEventsOf, type OldEvents } from '../events/old-events.js';
 
@@ -18,13 +18,8 @@ export class MissedEvents {
 
   /** Runs a handler. @throws `Aborted` if it has missed events, even if it has caught that error */
   watch(tx: object, handler: () => void): void {
-    this.#events?.provide(tx, this.#streams);
-    try {
-      handler();
-    } catch (error) {
-      if (!this.exist()) throw error;
-    }
-    if (this.exist()) throw new MemoirError('Aborted', 'the command needs events that are not in memory');
+    if (this.#events === undefined) handler();
+    else runWithEvents(tx, this.#events, this.#streams, handler);
   }
 
   /** Repeats `fire` until no command misses events, and returns all outcomes. */

@@ -108,7 +108,7 @@ it('does not repair a projection without a retired field of an event', async () 
   const folding = (events: object) => ({
     ...v1,
     events,
-    projections: [projection({ name: 'members', events, tables, on })],
+    projections: [projection({ name: 'members', events: events as never, tables, on: on as never })],
   });
   const join = commandOn(v1.tables, { Joined: Member })(Member, (tx, data) => void tx.emit('Joined', data));
   const first = { ...folding({ Joined: Member }), commands: { join } };
