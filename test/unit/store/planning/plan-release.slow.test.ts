@@ -257,7 +257,7 @@ const titled = { fields: { 'v.title': { aliases: ['name'] } } };
 
 it.each<[string, string, Release]>([
   ['renamed in one branch', 'limited', union({ title: name }, { name }, titled)],
-  ['removed from one branch', 'limited', union({}, { name })],
+  ['removed from one branch', 'limited', { ...union({}, { name }), retired: ['users.v.name'] }],
   ['optional in one branch', 'limited', union({ name: text }, { name })],
   ['renamed in all branches', 'safe', union({ title: name }, { title: name }, titled)],
   ['joined by another', 'safe', union({ name, note: text }, { name })],
