@@ -20,6 +20,7 @@ export interface FsmOptions<
   | 'effects'
   | 'environment'
   | 'upgrades'
+  | 'retired'
   | 'expiry'
   | 'clockJumpMax'
   | 'timers'
@@ -32,6 +33,11 @@ export interface FsmOptions<
    * none.
    */
   readonly projections?: P;
+  /**
+   * Projections with `from: 'log'` that keep their rows, and apply from a restored snapshot on, if they are new, have a
+   * new version, or read a rebuilt one. `restore` refuses any other such projection. Default: none.
+   */
+  readonly skipBackfill?: readonly string[];
   /**
    * What to do with an unknown or invalid command: `halt` or `skip`. Use the same value on all nodes. Once
    * `setupEntries()` has recorded the commands, that record decides on unknown ones instead. Default: `halt`.
@@ -49,8 +55,7 @@ export interface FsmOptions<
 
 /** The options of any state machine. Only a node's machine accepts those that `FsmOptions` lacks. */
 export type AnyFsmOptions = FsmOptions<Tables, Commands<Tables, EventSchemas>, EventSchemas, readonly Projection[]> &
-  Pick<StoreOptions<Tables, EventSchemas>, 'effects'> & {
-    readonly skipBackfill?: readonly string[];
+  Pick<StoreOptions<Tables, EventSchemas>, 'effects' | 'retired'> & {
     readonly record?: boolean | RecordingOptions;
     readonly rebuild?: 'online';
   };

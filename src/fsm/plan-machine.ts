@@ -159,7 +159,7 @@ function hostingSettings(
   };
 }
 
-const OWN_OPTIONS = ['previous', 'onInvalid', 'contiguous'];
+const OWN_OPTIONS = ['previous', 'onInvalid', 'contiguous', 'skipBackfill'];
 
 /** The options of a store that a state machine lacks, and what to do instead. */
 const REFUSED: Readonly<Record<string, string>> = {
@@ -172,17 +172,26 @@ const REFUSED: Readonly<Record<string, string>> = {
   snapshot: 'option snapshot: call restore() instead',
   effects: 'option effects, because every node would run them: use openNode, whose leader runs them',
   environment: 'option environment: leave it out',
-  skipBackfill: 'option skipBackfill, because each node would start at another entry: use openNode',
+  retired: 'option retired, because it keeps only what it defines: keep the definitions, or delete the data with drop',
   rebuild: 'option rebuild, because each node would finish the build at another entry: use openNode',
   upgrades:
     'option upgrades: keep the old tables until a command has moved their rows, at the same entry on every node',
 };
 
 /** The options in `REFUSED` that a node does accept. */
-const OF_NODES = ['effects', 'environment', 'record', 'skipBackfill', 'rebuild'];
+const OF_NODES = ['effects', 'environment', 'record', 'retired', 'rebuild'];
 
 export function isRefusedOption(name: string, isHosted: boolean): boolean {
   return Object.hasOwn(REFUSED, name) && !(isHosted && OF_NODES.includes(name));
+}
+
+/** Checks the option `skipBackfill`, and sorts it. */
+export function skippedProjections({ skipBackfill = [], projections = [] }: AnyFsmOptions): readonly string[] {
+  const known = projections.map(({ name }) => name);
+  if (Array.isArray(skipBackfill) && skipBackfill.every((name: string) => known.includes(name)))
+    return known.filter((name) => skipBackfill.includes(name)).sort();
+  const message = `skipBackfill must be a list of names of the projections, got ${show(skipBackfill)}`;
+  throw new MemoirError('DefinitionInvalid', message, { path: 'skipBackfill' });
 }
 
 function checkOptions(options: AnyFsmOptions, isHosted: boolean): void {
@@ -197,6 +206,7 @@ function checkOptions(options: AnyFsmOptions, isHosted: boolean): void {
   );
   if (refused !== undefined) throw invalid(`a state machine has no ${REFUSED[refused]}`);
   if (!isHosted) checkOptionNames(options, [...OWN_OPTIONS, ...STORE_OPTIONS.filter((name) => !(name in REFUSED))]);
+  if (options.skipBackfill !== undefined) skippedProjections(options);
   if (![undefined, 'online'].includes(options.rebuild))
     throw invalid(`rebuild must be 'online' or left out in a cluster, got ${show(options.rebuild)}`);
   if (typeof idWindow === 'number' && idWindow < 1)

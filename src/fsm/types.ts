@@ -201,11 +201,11 @@ export interface Fsm<S extends Tables, C extends Commands<S, E>, E extends Event
    * that the snapshot lacks, or has in another version, are built from its rows. No entry can be applied meanwhile.
    *
    * If `createFsm` got a `lineage`, the snapshot must have it, or descend from it, as after `restoreBackup`. A table
-   * with rows must be defined, or listed in `drop`. Fields that the machine lacks are dropped, with a warning.
-   * Before the switch of `SetupOptions.upgrade`, any lineage is accepted, and tables are dropped like fields.
+   * with rows, and a field with values, must be defined, converted, or listed in `drop`. Before the switch of
+   * `SetupOptions.upgrade`, any lineage is accepted, and what the machine lacks is dropped with a warning.
    * @throws (rejects) `Damaged`; `FormatUnknown`, also if the snapshot is not one of a state machine;
-   *   `LineageChanged`; `SchemaIncompatible`; `ProjectionStale` if such a projection is built from the log instead of
-   *   from rows; `OptionInvalid` during another restore
+   *   `LineageChanged`; `SchemaIncompatible`; `ProjectionStale` if such a projection is built from the log, and
+   *   `skipBackfill` does not name it; `OptionInvalid` during another restore
    */
   restore(source: Uint8Array | AsyncIterable<Uint8Array>): Promise<void>;
   /**

@@ -29,7 +29,7 @@ import { DependencyRecord } from '../projections/building/dependency-record.js';
 import { refuseOutdated } from '../projections/building/projection-versions.js';
 import { adoptProjections } from '../projections/building/stored-projections.js';
 import { approximateBytes } from '../features/encoding/stored-batches.js';
-import { refuseOutdatedReaders, skipBackfill } from '../projections/building/skip-backfill.js';
+import { keepReaders, skipBackfill } from '../projections/building/skip-backfill.js';
 import { deferBuilds } from '../projections/building/deferred-builds.js';
 
 /** A state that was read under the current definitions, from a snapshot or from a log. */
@@ -229,12 +229,12 @@ export async function updateProjections(
   const schemas = { written: snapshot.schema, current: schemaOfLoaded(loaded, parts) };
   const withProjections = { ...settings, projections: definitions };
   adoptProjections(loaded, withProjections, schemas);
-  const { release, rebuild, skipBackfill: skipped = [] } = settings.machine ?? {};
+  const { release, bare, rebuild, skipBackfill: skipped = [] } = settings.machine ?? {};
+  const checksReaders = (release ?? bare) !== undefined && settings.rules.version >= 1;
+  if (checksReaders) keepReaders(loaded, withProjections, skipped, rebuild === 'online');
   const deferred = rebuild === 'online' ? deferBuilds(loaded, withProjections, skipped) : [];
   const projections = definitions.filter((one) => !deferred.includes(one));
-  if (release !== undefined) skipBackfill(loaded, { ...settings, projections }, schemas, skipped);
-  if (release !== undefined && settings.rules.version >= 1)
-    refuseOutdatedReaders(loaded, { ...settings, projections }, skipped);
+  if (release !== undefined || checksReaders) skipBackfill(loaded, { ...settings, projections }, schemas, skipped);
   if (options.projections === undefined) checkProjectionVersions(loaded, parts);
   // Forget the versions of removed projections, or their empty tables would seem up to date if they were added again.
   else loaded.sequences = withoutUnknownProjections(loaded.sequences, definitions);

@@ -249,10 +249,14 @@ function nodeOf(definition: ResolvedDefinition, field: Identity): FieldNode | un
 export function refuseNames(names: readonly UnaccountedName[], { current }: SchemaMapping): void {
   const [first] = names;
   if (first === undefined) return;
-  const { retired = [], drop = [] } = current.releases!.own;
+  const own = current.releases?.own;
+  const { drop = [] } = own ?? current;
   const pathsOf = (problem: UnaccountedName['problem']): readonly string[] =>
     names.filter((one) => one.problem === problem).map(({ root, field }) => root + field);
   const dropping = (paths: readonly string[]): string => optionText('drop', drop === 'all' ? [] : drop, paths);
+  // A bare machine has no releases, and so no `retired`.
+  const retiring = (paths: readonly string[], sentence: (option: string) => string): readonly string[] =>
+    own === undefined ? [] : [sentence(optionText('retired', own.retired ?? [], paths))];
   const omitted = pathsOf('omitted');
   const unused = pathsOf('unused');
   const lost = pathsOf('lost');
@@ -265,19 +269,19 @@ export function refuseNames(names: readonly UnaccountedName[], { current }: Sche
   if (omitted.length > 0)
     sentences.push(
       'For a rename, give the former name in `aliases`',
-      `To keep the data without defining them, pass ${optionText('retired', retired, omitted)}`,
+      ...retiring(omitted, (option) => `To keep the data without defining them, pass ${option}`),
       `To delete them, pass ${dropping(omitted)}`,
     );
   if (unused.length > 0)
     sentences.push(
       'Let the step read such a field and leave it out of its result, or give the former name in `aliases`',
-      `To keep the data, deploy a release with ${optionText('retired', retired, unused)} before the one with the step`,
+      ...retiring(unused, (option) => `To keep the data, deploy a release with ${option} before the one with the step`),
       `To delete them, pass ${dropping(unused)}`,
     );
   if (inBranches.length > 0)
     sentences.push(
       "For a rename in one branch, give the former name in the `aliases` of the branch's new field",
-      `To keep the values without showing them, pass ${optionText('retired', retired, inBranches)}`,
+      ...retiring(inBranches, (option) => `To keep the values without showing them, pass ${option}`),
       'To convert or delete them, let a `migrate` step read the field and leave it out of its result',
     );
   if (pathsOf('cleared').length > 0)

@@ -1,6 +1,6 @@
 // What a machine of `createFsm` does with a snapshot before it replaces the state. Unless both are from before the
 // switch of the rules, the snapshot must descend from the program's `lineage`, and the machine must lose none of its
-// rows. A backup first gets its new lineage, and a record of the old one.
+// data. A backup first gets its new lineage, and a record of the old one.
 
 import { NO_EVENTS } from '../../log/format/batch-coder.js';
 import { withoutDefinitions } from '../../log/system-catalog/definitions.js';
@@ -14,7 +14,7 @@ import { inSlices, SLICE_MS } from '../../platform/scheduling/time-slices.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';
 import type { LoadedState } from '../snapshots/snapshot-loader.js';
 import type { VerifiedSnapshotFile } from '../snapshots/verified-snapshot.js';
-import { refuseLostRows, warnOfDroppedData } from './dropped-data.js';
+import { refuseLostData, warnOfDroppedData } from './dropped-data.js';
 import { DROP_UNDEFINED, type MachineSettings } from './machine-settings.js';
 
 /** The key of a hidden option of `restore`: the new lineage of a backup. */
@@ -37,10 +37,9 @@ export async function prepareBareRestore(
     next !== undefined || loaded.head === 0 || settings.rules.version + rulesVersionIn(metadata.settings) > 0;
   if (isChecked) {
     checkDescent(next ?? snapshot.lineage, loaded.sequences, settings.machine!.bare!.lineage);
-    const search = snapshot.readWith((file) => refuseLostRows(settings, file));
+    const search = snapshot.readWith((file) => refuseLostData(settings, file));
     for await (const _ of inSlices(search, SLICE_MS, platform));
-  }
-  if (settings.drop === DROP_UNDEFINED) warnOfDroppedData(settings, snapshot.schema, loaded.sequences, isChecked);
+  } else if (settings.drop === DROP_UNDEFINED) warnOfDroppedData(settings, snapshot.schema, loaded.sequences);
 }
 
 /** A lineage, and all those that its state records as its predecessors. */

@@ -1,6 +1,7 @@
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import { unconvertedReaders } from '../../codecs/evolution/schema-readers.js';
+import { inferHistory } from '../../codecs/schema-history/add-release.js';
 import type { Identity } from '../../codecs/schema-history/schema-history.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import { systemTable } from '../../codecs/schema/table-roles.js';
@@ -8,7 +9,8 @@ import { decodeSnapshot, type SnapshotFile } from '../../log/format/snapshot-dec
 import { projectionsIn } from '../../log/system-catalog/projection-versions.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';
-import { optionText } from '../schema-changes/stored-names.js';
+import { NameSearch } from '../schema-changes/name-search.js';
+import { optionText, refuseNames, unaccountedNames } from '../schema-changes/stored-names.js';
 import { NO_ROWS } from '../snapshots/snapshot-loader.js';
 
 /** A table, or a field of one, that a restore leaves out of the state. */
@@ -17,10 +19,20 @@ export interface DroppedPart {
   readonly path?: string;
 }
 
-/** @throws `SchemaIncompatible` if a snapshot has rows in a table that the machine neither defines nor drops */
-export function* refuseLostRows(settings: EncodingParts['settings'], file: SnapshotFile): Generator<undefined> {
+/** @throws `SchemaIncompatible` if a snapshot has rows or values that the machine does not define, convert or drop */
+export function* refuseLostData(settings: EncodingParts['settings'], file: SnapshotFile): Generator<undefined> {
   const drop = settings.drop === 'all' ? [] : settings.drop;
   const mapping = SchemaMapping.of(file.schema, currentSchema({ ...settings, drop }));
+  yield* refuseLostRows(mapping, file, drop);
+  const names = unaccountedNames(mapping, { stored: inferHistory([file.schema]), derived: [] });
+  const fields = names.filter(({ field }) => field !== '');
+  const search = new NameSearch(fields, mapping.current);
+  yield* search.searchSnapshot(file);
+  refuseNames(search.found, mapping);
+}
+
+/** Unlike the check of a release, this covers the tables of memoir and of projections. */
+function* refuseLostRows(mapping: SchemaMapping, file: SnapshotFile, drop: readonly string[]): Generator<undefined> {
   const isUnknown = (name: string): boolean => !mapping.tableOf(name) && !mapping.isDropped('tables', name);
   const unknown = new Set(file.schema.tables.map(({ name }) => name).filter(isUnknown));
   if (unknown.size === 0) return;
@@ -38,21 +50,15 @@ export function* refuseLostRows(settings: EncodingParts['settings'], file: Snaps
   throw new MemoirError('SchemaIncompatible', message, { reason: 'NameUnaccounted', table: lost[0]! });
 }
 
-/**
- * Warns of the tables and fields of a snapshot that a machine does not define, and so leaves out of its state.
- *
- * @param areEmpty true if those tables are known to have no rows
- */
+/** Before the switch of the rules: warns of the tables and fields of a snapshot that a machine leaves out. */
 export function warnOfDroppedData(
   settings: EncodingParts['settings'],
   written: StoreSchema,
   sequences: ReadonlyMap<string, number>,
-  areEmpty: boolean,
 ): void {
   // A snapshot does not say which tables belong to projections, but most are named after their projection.
   const projections = projectionsIn(sequences);
   for (const part of droppedParts(settings, written).filter(({ table }) => !projections.includes(table))) {
-    if (areEmpty && part.path === undefined) continue;
     const what = part.path === undefined ? `the table ${part.table}` : `the field ${part.path} of ${part.table}`;
     const message = (): string =>
       `the restore drops ${what}, which this state machine does not define. If a newer release wrote the ` +

@@ -29,7 +29,7 @@ export interface MachineSettings {
   readonly isHosted?: boolean;
   /** The number of the node's active release. The machine keeps a schema history only if this is set. */
   readonly release?: number | undefined;
-  /** The projections that the active release applies only from its activation on. */
+  /** The projections that apply only from the activation of the release on, or from a restored snapshot on. */
   readonly skipBackfill?: readonly string[] | undefined;
   /** `online` if the active release has the leader build its projections from the log. */
   readonly rebuild?: 'online' | undefined;

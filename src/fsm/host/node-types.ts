@@ -41,7 +41,7 @@ export interface Release<
 >
   extends
     Omit<FsmOptions<S, C, E, P>, LocalOption | 'previous' | 'contiguous' | 'stateHash' | 'onInvalid'>,
-    Pick<StoreOptions<S, E>, 'effects'> {
+    Pick<StoreOptions<S, E>, 'effects' | 'retired'> {
   /** The number of the release, from 1. Raise it when tables, commands or their handlers change. Default: 1. */
   readonly release?: number;
   /**
@@ -68,8 +68,8 @@ export interface Release<
    */
   readonly subscriptions?: readonly string[];
   /**
-   * The names of projections with `from: 'log'` that this release adds, or gives another `version`. They keep the rows
-   * that they have, and apply to the batches after the activation. Default: none.
+   * The names of projections with `from: 'log'` that are new, have another `version`, or read a rebuilt one. They keep
+   * their rows, and apply to the batches after the activation. Default: none.
    *
    * Reopen the read-only stores on a node's folder afterwards.
    */

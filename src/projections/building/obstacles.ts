@@ -27,7 +27,7 @@ export function obstaclesOf(
     all.push({ kind: 'noFirstBatches', cause: `${name} needs the first batches, which the log no longer has` });
   if (keepRows) all.push({ kind: 'keepRows', cause: `${name} has \`keepRows: true\`` });
   if (lacksBackfill(sequences, name))
-    all.push({ kind: 'noBackfill', cause: `\`skipBackfill\` has applied ${name} only to later batches` });
+    all.push({ kind: 'noBackfill', cause: `\`skipBackfill\` has skipped the build of ${name}` });
   if (wasSearched(sequences, name))
     all.push({ kind: 'searched', cause: `an erasure has searched the rows of ${name} for erased texts` });
   return all.filter(({ kind }) => !tolerated.includes(kind));

@@ -1,5 +1,5 @@
 // With `skipBackfill`, a new or changed projection of a cluster is not built from the log. It keeps the rows that it
-// has, and applies from the activation of its release on.
+// has, and applies from the activation of its release on, or on a bare machine, from the restored snapshot on.
 import { canReadTable } from '../../codecs/evolution/incompatibilities.js';
 import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import { backfillEntry, validSinceEntry } from '../../log/system-catalog/projection-dependencies.js';
@@ -9,6 +9,7 @@ import {
   storedVersion,
   versionEntry,
 } from '../../log/system-catalog/projection-versions.js';
+import type { Sequences } from '../../log/system-catalog/sequences.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
 import { DependencyRecord, type DependencySources } from './dependency-record.js';
@@ -19,29 +20,35 @@ import type { Warn } from '../../platform/warnings.js';
 
 interface ConvertedState {
   readonly head: number;
-  sequences: ReadonlyMap<string, number>;
+  sequences: Sequences;
+}
+
+interface Settings extends DependencySources {
+  readonly projections: readonly ProjectionDefinition[];
+  readonly warn: Warn;
+  readonly machine?: { readonly bare?: object | undefined } | undefined;
 }
 
 /**
- * Marks the new and changed projections with `from: 'log'` as up to date in the state of a node.
+ * Marks the new and changed projections with `from: 'log'` as up to date in the state of a machine.
  *
  * @param names the option `skipBackfill`
  * @throws `ProjectionStale` if such a projection is not among them, or would lose its rows
  */
 export function skipBackfill(
   state: ConvertedState,
-  settings: DependencySources & { readonly projections: readonly ProjectionDefinition[]; readonly warn: Warn },
+  settings: Settings,
   schemas: Schemas,
   names: readonly string[],
 ): void {
   for (const definition of settings.projections) {
     const { name, from } = definition;
     if (from === 'rows' || isCurrentIn(state.sequences, definition)) continue;
-    if (!names.includes(name)) throw backfillNeeded(definition);
+    if (!names.includes(name)) throw backfillNeeded(definition, 'is new or has changed', settings);
     refuseLostRows(definition, schemas);
     const { sequences } = state;
     if (projectionStatus(sequences, name) !== undefined)
-      settings.warn('BackfillSkipped', { projection: name }, () => keptRows(definition, sequences));
+      settings.warn('BackfillSkipped', { projection: name }, () => keptRows(definition, sequences, settings));
     state.sequences = new Map([
       ...state.sequences,
       ...new DependencyRecord(definition, settings).entries,
@@ -53,46 +60,50 @@ export function skipBackfill(
 }
 
 /**
- * Refuses a release that rebuilds a projection from rows, but not one that reads it and needs the log.
+ * Marks the rows of the projections that need the log, and read one that is rebuilt from rows, as kept on purpose.
  *
  * @param names the option `skipBackfill`
- * @throws `ProjectionStale`
+ * @param canBuild true if the leader builds those that are not among them
+ * @throws `ProjectionStale` if such a projection is neither kept nor built
  */
-export function refuseOutdatedReaders(
-  { sequences }: ConvertedState,
-  settings: DependencySources & { readonly projections: readonly ProjectionDefinition[] },
+export function keepReaders(
+  state: ConvertedState,
+  settings: Settings,
   names: readonly string[],
+  canBuild: boolean,
 ): void {
+  const { sequences } = state;
   const isRebuilt = (one: ProjectionDefinition): boolean =>
     one.from === 'rows' && new DependencyRecord(one, settings).invalidates(sequences);
-  const projection = withReaders(settings.projections, isRebuilt).find(
-    (one) => one.from === 'log' && !names.includes(one.name) && obstaclesOf(one, sequences).length === 0,
-  )?.name;
-  if (projection === undefined) return;
-  const message =
-    `the projection ${projection} reads one that the release rebuilds. To let the leader rebuild it too, give the ` +
-    `release \`rebuild: 'online'\`. To keep its rows, add \`skipBackfill: ['${projection}']\``;
-  throw new MemoirError('ProjectionStale', message, { projection });
+  for (const one of withReaders(settings.projections, isRebuilt)) {
+    if (one.from === 'rows' || !isCurrentIn(sequences, one) || obstaclesOf(one, sequences).length > 0) continue;
+    if (names.includes(one.name)) state.sequences = new Map([...state.sequences, backfillEntry(one.name, 'skipped')]);
+    else if (!canBuild) throw backfillNeeded(one, 'reads one that is rebuilt', settings);
+  }
 }
 
-function backfillNeeded({ name, events }: ProjectionDefinition): MemoirError {
-  const message =
-    `the projection ${name} is new or has changed. To let the leader build it from older batches, give the release ` +
-    `\`rebuild: 'online'\`. To apply it from the activation on and keep its rows, add \`skipBackfill: ['${name}']\` ` +
-    'to the release. To keep it out of the replicated state, run it with `node.store.project` instead' +
-    (events.size === 0 ? ". If it depends only on the current rows, give it `from: 'rows'`" : '');
+function backfillNeeded({ name, events }: ProjectionDefinition, problem: string, { machine }: Settings): MemoirError {
+  const option = `\`skipBackfill: ['${name}']\``;
+  const remedies = machine?.bare
+    ? `A snapshot lacks the batches to build it. To apply it from there on and keep its rows, pass ${option}`
+    : "To let the leader build it from older batches, give the release `rebuild: 'online'`. To apply it from the " +
+      `activation on and keep its rows, add ${option} to the release. To keep it out of the replicated state, run ` +
+      'it with `node.store.project` instead';
+  const fromRows = events.size === 0 ? ". If it depends only on the current rows, give it `from: 'rows'`" : '';
+  const message = `the projection ${name} ${problem}. ${remedies}${fromRows}`;
   return new MemoirError('ProjectionStale', message, { projection: name });
 }
 
-function keptRows({ name, version }: ProjectionDefinition, sequences: ConvertedState['sequences']): string {
+function keptRows({ name, version }: ProjectionDefinition, sequences: Sequences, { machine }: Settings): string {
   const isUnbuilt = projectionStatus(sequences, name) === 'missed';
   const rows = isUnbuilt
     ? 'rows whose build has not finished'
     : `the rows of version ${storedVersion(sequences, name)}`;
-  return (
-    `version ${version} of the projection ${name} continues with ${rows}, because \`skipBackfill\` names it. To ` +
-    "compute them again, raise its `version` in a release with `rebuild: 'online'`, and leave it out of `skipBackfill`"
-  );
+  const advice =
+    ". To compute them again, raise its `version` in a release with `rebuild: 'online'`, and leave it out of " +
+    '`skipBackfill`';
+  const kept = `version ${version} of the projection ${name} continues with ${rows}, because \`skipBackfill\` names it`;
+  return machine?.bare ? kept : kept + advice;
 }
 
 /** Throws if a projection's stored rows do not fit its definition. Loading skips such rows, expecting a rebuild. */

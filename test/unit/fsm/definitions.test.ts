@@ -7,10 +7,7 @@ import { createFsm, type Entry, type SetupOptions } from '../../../src/entries/f
 import { projection, table, type Tables } from '../../../src/entries/index.js';
 import type { AnyFsm } from '../../../src/tools/testing/fsm-checks.js';
 import { errorOf } from '../../support/assertions/thrown-errors.js';
-import { allowWarnings } from '../../support/assertions/warnings.js';
 import { restoredFrom } from '../../support/state-machines/paying-machine.js';
-
-allowWarnings('SnapshotPartDropped');
 
 const Job = z.object({ id: z.string(), kind: z.string(), owner: z.string().optional() });
 const Note = z.object({ id: z.string() });

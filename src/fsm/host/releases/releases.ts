@@ -9,7 +9,7 @@ import {
 } from '../../../store/facade.js';
 import { buildFsm } from '../../create-fsm.js';
 import type { AnyFsmOptions } from '../../fsm-options.js';
-import { OLD_RULES, RELEASE, type Hosting, type MachineOptions } from '../../plan-machine.js';
+import { OLD_RULES, RELEASE, type Hosting, type MachineOptions, skippedProjections } from '../../plan-machine.js';
 import type { ReplicatedFsm } from '../../replicated-fsm.js';
 import { toJson } from '../envelope.js';
 import type { GivenRelease } from '../node-internals.js';
@@ -178,15 +178,6 @@ function digestOf(digests: Digests, options: AnyFsmOptions): string {
   // A member without the same `skipBackfill` would halt at the activation. Afterwards the option can be removed.
   const compared = [...Object.entries(digests).sort(([a], [b]) => (a < b ? -1 : 1)), ...skippedProjections(options)];
   return toHex(sha256(toJson(compared))).slice(0, 16);
-}
-
-/** Checks the option `skipBackfill`, and sorts it. */
-function skippedProjections({ skipBackfill = [], projections = [] }: AnyFsmOptions): readonly string[] {
-  const known = projections.map(({ name }) => name);
-  if (Array.isArray(skipBackfill) && skipBackfill.every((name: string) => known.includes(name)))
-    return known.filter((name) => skipBackfill.includes(name)).sort();
-  const message = `skipBackfill must be a list of names of the release's projections, got ${show(skipBackfill)}`;
-  throw new MemoirError('DefinitionInvalid', message, { path: 'skipBackfill' });
 }
 
 function upgradeNeeded(number: number, source: string): MemoirError {

@@ -8,11 +8,8 @@ import { addRelease, inferHistory } from '../../../../src/codecs/schema-history/
 import { commandOn } from '../../../../src/entries/commands.js';
 import { createFsm } from '../../../../src/entries/fsm.js';
 import { event } from '../../../../src/entries/index.js';
-import { allowWarnings } from '../../../support/assertions/warnings.js';
 import { dataIn, emit, put, releaseFolder, rowsOf, rowsWith, text } from '../../../support/stores/releases.js';
 import type { Row } from '../../../model/harness/store-types.js';
-
-allowWarnings('SnapshotPartDropped');
 
 const users = (fields: z.ZodRawShape, options?: object) => ({ tables: { users: rowsWith(fields, options) } });
 const renamed = users({ title: text }, { fields: { title: { aliases: ['name'] } } });
@@ -52,7 +49,7 @@ it('replaces a list whose items have a field that an earlier release had', async
 });
 
 describe('a state machine computes what nodes with an older version of memoir do', () => {
-  const node = (release: { tables: ReturnType<typeof users>['tables']; migrate?: typeof retitle }) => {
+  const node = (release: { tables: ReturnType<typeof users>['tables']; migrate?: typeof retitle; drop?: string[] }) => {
     const add = commandOn(release.tables)(z.object({}), (tx) => void tx.users.put({ id: 'a', name: 'x' } as never));
     return createFsm({ ...release, commands: { add } } as never) as ReturnType<typeof createFsm>;
   };
@@ -64,7 +61,9 @@ describe('a state machine computes what nodes with an older version of memoir do
   };
 
   it('ignores the alias of a field whose own name is stored', async () => {
-    expect(await restored(users({ name: text, title: text }), renamed)).toEqual([{ id: 'a' }]);
+    const both = users({ name: text, title: text });
+    await expect(restored(both, renamed)).rejects.toThrow('users.name is stored');
+    expect(await restored(both, { ...renamed, drop: ['users.name'] })).toEqual([{ id: 'a' }]);
   });
 
   it('gives a step the row as it is stored', async () => {

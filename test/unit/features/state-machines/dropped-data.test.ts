@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 
 import { commandOn } from '../../../../src/entries/commands.js';
@@ -38,11 +38,76 @@ it.each([
   await expect(warnings({ tables: { jobs }, ...options })).rejects.toMatchObject(error);
 });
 
-it('a bare machine warns of each field that a restore drops', async () => {
-  expect(await warnings({ tables: { jobs: smallerJobs, tokens } })).toEqual(['SnapshotPartDropped jobs owner.mail']);
+describe('a field that a bare machine does not define', () => {
+  const note = id.optional();
+  const full = { note, owner: z.object({ id, mail: note }) };
+  const put = commandOn({ jobs: tableOf(full) })(z.object({ id, ...full }), (tx, row) => void tx.jobs.put(row));
+  const machine = (fields: object, options: object = {}, tableOptions: object = {}) =>
+    buildFsm({ tables: { jobs: tableOf(fields, tableOptions) }, commands: { put }, ...options } as never);
+  const row = { id: 'a', note: 'keep', owner: { id: 'ada', mail: 'a@b' } };
+  const { owner } = full;
+
+  async function restored(reader: ReturnType<typeof machine>, written: object = row, hasOldRules = false) {
+    using writer = machine(full);
+    const data = writer.encode('put', written);
+    writer.apply({ index: 1, term: 1, data: hasOldRules ? encodeCommand(decodeCommand(data)!) : data });
+    await reader.restore(writer.snapshot().persist());
+    return reader.store.now()['jobs']!.get('a');
+  }
+
+  it.each([
+    ['removed', { owner }, {}, 'drop: ["jobs.note"]'],
+    ['renamed', { owner, text: note }, { drop: ['notes'] }, 'drop: ["notes","jobs.note"]'],
+    ['nested', { note, owner: z.object({ id }) }, {}, 'drop: ["jobs.owner.mail"]'],
+    [
+      'ignored by a step',
+      { owner },
+      { migrate: { jobs: { 2: (old: typeof row) => ({ id: old.id, owner: old.owner }) } } },
+      'does not convert',
+    ],
+  ])('is refused if it is %s', async (_, fields, options, advice) => {
+    const reader = machine(fields, options);
+    const result = restored(reader);
+    await expect(result).rejects.toMatchObject({
+      code: 'SchemaIncompatible',
+      reason: 'NameUnaccounted',
+      table: 'jobs',
+    });
+    await expect(result).rejects.toThrow(advice);
+    await expect(result).rejects.not.toThrow('retired');
+    expect(reader.appliedIndex).toBe(0);
+  });
+
+  it('is accepted if it has an alias, a step, a drop, or no values', async () => {
+    const { note: text, ...rest } = row;
+    const migrate = { jobs: { 2: ({ note: old, ...others }: typeof row) => ({ ...others, text: old }) } };
+    const renamed = { owner, text: note };
+    expect(await restored(machine(renamed, {}, { fields: { text: { aliases: ['note'] } } }))).toEqual({
+      ...rest,
+      text,
+    });
+    expect(await restored(machine(renamed, { migrate }))).toEqual({ ...rest, text });
+    expect(await restored(machine({ owner }, { drop: ['jobs.note'] }))).toEqual(rest);
+    expect(await restored(machine({ owner }), rest)).toEqual(rest);
+  });
+
+  it('does not block a restart of a machine that has kept it since before the switch', async () => {
+    const old = machine({ owner }, { drop: [] });
+    await restored(old, row, true);
+    for (const data of old.setupEntries({ upgrade: true })) old.apply({ index: old.appliedIndex + 1, term: 1, data });
+    const restarted = machine({ owner }, { drop: [] });
+    await restarted.restore(old.snapshot().persist());
+    const wider = machine(full);
+    await wider.restore(restarted.snapshot().persist());
+    expect(wider.store.now()['jobs']!.get('a')).toEqual(row);
+  });
+
+  it('cannot be retired', () => {
+    expect(() => machine({ owner }, { retired: ['jobs.note'] })).toThrow('has no option retired');
+  });
 });
 
-it('before the switch, it also drops tables with a warning', async () => {
+it('before the switch, it drops tables and fields with a warning', async () => {
   expect(await warnings({ tables: { jobs: smallerJobs } }, undefined, true)).toEqual([
     'SnapshotPartDropped jobs owner.mail',
     'SnapshotPartDropped tokens',

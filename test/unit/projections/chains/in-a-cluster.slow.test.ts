@@ -1,12 +1,13 @@
 import { projection, table } from 'memoir';
 import { commandOn } from 'memoir/commands';
 import { topN } from 'memoir/folds';
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 
 import { buildFsm } from '../../../../src/fsm/create-fsm.js';
 import { oldRules } from '../../../../src/features/state-machines/recorded-rules.js';
 import { OLD_RULES, RELEASE } from '../../../../src/fsm/plan-machine.js';
+import { scrubbed } from '../../../support/projections/revenue.js';
 import { hashesOf, testCluster, type TestNode } from '../../../support/state-machines/nodes.js';
 
 const Card = z.object({ id: z.string(), points: z.number() });
@@ -149,11 +150,60 @@ it.each([
   expect((await hashesOf(...nodes)).size).toBe(1);
 });
 
-it('refuses a release that would leave a reader from the log as it is, unless `skipBackfill` names that', async () => {
-  await expect(upgraded('log').then(({ node }) => node.activate())).rejects.toThrow('peak reads one that the release');
-  const { node } = await upgraded('log', { skipBackfill: ['peak', 'top'] });
+it('refuses a release that would leave a reader from the log as it is', async () => {
+  const activated = upgraded('log').then(({ node }) => node.activate());
+  await expect(activated).rejects.toThrow(/peak reads one that is rebuilt.*rebuild: 'online'.*skipBackfill/);
+});
+
+it.each([{}, { rebuild: 'online' }])('keeps the readers in `skipBackfill` for good, with %j', async (options) => {
+  const reports: string[] = [];
+  const onError = ({ message }: Error) => void reports.push(message);
+  const { node } = await upgraded('log', { ...options, skipBackfill: ['peak', 'top'], scrub: true, onError });
   await node.activate();
+  await node.waitForRebuilds();
+  await scrubbed(node.store);
+  expect(node.store.stats().scrub!.map(({ reason }) => reason)).toEqual([undefined, 'NoBackfill', 'NoBackfill']);
   expect(await node.read(peaks)).toEqual([500, 500]);
+  expect(reports.join()).toContain('`skipBackfill` has skipped the build of peak');
+  expect(reports.join()).not.toContain('first batches');
+});
+
+describe('a bare machine', () => {
+  function machineOf(number: number, options: object = {}, count = 3) {
+    const { tables, commands, projections } = chainOf(number, 'log');
+    const all = { tables, commands, projections: projections.slice(0, count), lineage: 'x', onError() {}, ...options };
+    return buildFsm(all as never);
+  }
+  function propose(fsm: ReturnType<typeof machineOf>, entries: Iterable<Uint8Array>): void {
+    for (const data of entries) fsm.apply({ index: fsm.appliedIndex + 1, term: 1, data });
+  }
+  function snapshotOf(count: number) {
+    const old = machineOf(1, {}, count);
+    propose(old, [...old.setupEntries(), old.encode('add', { id: 'a', points: 5 })]);
+    return old.snapshot();
+  }
+
+  it.each([
+    ['reads one that is rebuilt', 2, 3, [500, 500]],
+    ['is new or has changed', 1, 1, [200, 200]],
+  ])('needs `skipBackfill` for a projection from the log that %s', async (problem, number, count, rows) => {
+    const refused = machineOf(number).restore(snapshotOf(count).persist());
+    await expect(refused).rejects.toMatchObject({ code: 'ProjectionStale', projection: 'peak' });
+    await expect(refused).rejects.toThrow(new RegExp(`${problem}.*skipBackfill: \\['peak'\\]`));
+    await expect(refused).rejects.not.toThrow(/release|node|`rebuild/);
+    const partly = machineOf(number, { skipBackfill: ['peak'] });
+    await expect(partly.restore(snapshotOf(count).persist())).rejects.toMatchObject({ projection: 'top' });
+
+    const fsm = machineOf(number, { skipBackfill: ['peak', 'top'] });
+    await fsm.restore(snapshotOf(count).persist());
+    propose(fsm, fsm.setupEntries({ redefine: true }));
+    propose(fsm, [fsm.encode('add', { id: 'b', points: 2 })]);
+    expect(fsm.store.read(peaks)).toEqual(rows);
+    for (const later of [machineOf(number), machineOf(number, { skipBackfill: ['peak', 'top'] })]) {
+      await later.restore(fsm.snapshot().persist());
+      expect([later.store.read(peaks), later.stateHash()]).toEqual([rows, fsm.stateHash()]);
+    }
+  });
 });
 
 it.each([

@@ -133,7 +133,7 @@ it('a release that removes a pipeline of events needs `drop`, and one that remov
   expect(other.errors).toMatchObject([{ reason: 'SnapshotPartDropped', projection: 'totals' }]);
 });
 
-it('`skipBackfill` takes only names of projections, and only on a node', async () => {
+it('`skipBackfill` takes only names of projections', async () => {
   await expect(testCluster().open('n1', { ...without, skipBackfill })).rejects.toMatchObject({ path: 'skipBackfill' });
   expect(() => createFsm({ tables, events, commands, skipBackfill } as never)).toThrow('skipBackfill');
 });
