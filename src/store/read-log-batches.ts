@@ -20,7 +20,7 @@ import type { NoTables, OptionalTables } from './types/options.js';
 /** Options of `readLog`. */
 export interface ReadLogOptions<S extends Tables, E extends Events = NoEvents, Time = never> extends Pick<
   FollowingOptions<S, E>,
-  'tables' | 'events' | 'projections' | 'migrate' | 'codec' | 'log'
+  'tables' | 'events' | 'commands' | 'projections' | 'migrate' | 'codec' | 'log'
 > {
   /** The first batch; for a Date, the first at or after it. Default: the oldest that the log has. */
   readonly from?: number | Time;

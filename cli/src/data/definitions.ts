@@ -61,10 +61,10 @@ export const OWN_LIBRARY: Library = {
   loadReplay: () => import('memoir/replay'),
 };
 
-const NAMES = ['tables', 'events', 'projections', 'migrate', 'projectionPast'] as const;
+const NAMES = ['tables', 'events', 'commands', 'projections', 'migrate', 'projectionPast'] as const;
 const NAMES_TO_WRITE = ['upgrades', 'limits', 'rowBytesMax'] as const;
 /** The other options that decide how a release opens a log, and whether it can fire its timers. */
-const NAMES_TO_PLAN = ['drop', 'retired', 'effects', 'streamsAsState', 'repeats', 'commands'] as const;
+const NAMES_TO_PLAN = ['drop', 'retired', 'effects', 'streamsAsState', 'repeats'] as const;
 /** Exports that look like options, but that no store takes. Other unknown exports belong to the program. */
 const UNKNOWN_OPTIONS = [
   'edition',
@@ -116,7 +116,7 @@ export async function loadDefinitions(path: string): Promise<Program> {
     throw new Failure(
       EXIT.usage,
       `${path} exports no "tables": export what the program passes to openStore, that is tables and, if it has them, ` +
-        'events, projections, migrate, upgrades, drop and limits',
+        'events, commands, projections, migrate, upgrades, drop and limits',
     );
   refuseUnknownOptions(path, exported);
   const pick = (names: readonly string[]): object =>

@@ -11,6 +11,7 @@ export interface FollowingOptions<S extends Tables, E extends Events = NoEvents>
   StoreOptions<S, E>,
   | 'tables'
   | 'events'
+  | 'commands'
   | 'projections'
   | 'projectionPast'
   | 'scrub'

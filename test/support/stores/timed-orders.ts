@@ -25,7 +25,8 @@ export const place = command(
   { allow: true },
 );
 
-export const orders = { tables, commands: { place, cancel } };
+export const commands = { place, cancel };
+export const orders = { tables, commands };
 
 interface Cancelled {
   readonly cancelled: { scan(): Iterable<{ readonly id: string; readonly times: number }> };
