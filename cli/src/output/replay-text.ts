@@ -20,6 +20,7 @@ const REASONS: Readonly<Record<MergedReason, string>> = {
   input: 'the new schema refuses its recorded input: give the command a new version, and an upcast',
   omitted: 'a part of its input was left out',
   removed: 'the release does not have this command',
+  timer: 'a timer has run it',
   unread: 'the server refused it before its handler ran',
   unrecorded: 'it was not recorded',
   unstorable: 'its input could not be stored',

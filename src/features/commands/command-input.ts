@@ -68,7 +68,7 @@ export class CommandInputCoder {
   }
 
   encode(input: unknown): Uint8Array {
-    return this.#proposed.encode(input);
+    return encodeInput(this.#name, this.#proposed, input);
   }
 
   /** Encodes an input on which the schema has run already. */
@@ -84,6 +84,17 @@ export class CommandInputCoder {
     const input = this.#development ? purely(`an upcast of ${this.#name} from ${version}`, convert) : convert();
     // The round trip validates the converted input, and normalizes it like a newly proposed one.
     return this.#current.decode(this.#current.encode(input));
+  }
+}
+
+/** Validates and encodes the input that a caller has passed to a command. @throws `RowInvalid`, `UnknownField` */
+export function encodeInput(name: string, coder: ValueCoder<unknown>, input: unknown): Uint8Array {
+  try {
+    return coder.encode(input);
+  } catch (cause) {
+    if (input !== undefined) throw cause;
+    const advice = 'if it needs none, define it with z.null() or t.null, and pass null';
+    throw new MemoirError('RowInvalid', `the input of the command ${name} is undefined: ${advice}`, { cause });
   }
 }
 

@@ -126,8 +126,8 @@ export interface CommandRecordingOptions<I, U extends User = User> {
 export interface CommandAccessOptions<S extends Tables, I, E extends EventSchemas = NoEvents, U extends User = User> {
   /**
    * Returns true if the user may run the command with this input; otherwise it is rejected with `NotAllowed`. It runs
-   * in the transaction, wherever the handler does, and must be as deterministic. `true` states that every user may, or
-   * that the handler checks. `serve` refuses a command without it.
+   * in the transaction, before the handler, and must be as deterministic. `true` states that every user may, or that
+   * the handler checks. `serve` refuses a command without it. A timer does not call it.
    */
   readonly allow?: true | ((tx: Transaction<S, E>, user: U, input: NoInfer<I>) => boolean);
 }
@@ -190,6 +190,10 @@ export type InputOf<C> = C extends { readonly schema: infer Z }
     ? I
     : never;
 
+/** The input for `store.run` and `schedule`. Their user has only an `id`, so no input fits a command that needs more. */
+export type OwnInputOf<C> = InputOf<C> &
+  (Required<C> extends { readonly needsUser: true } ? { 'the user of this call has only an id': never } : unknown);
+
 /** The union of what the given commands return. */
 export type AnswerOf<C> = {
   [N in keyof C]: C[N] extends { readonly handler: (...args: never) => infer A } ? A : never;
@@ -242,7 +246,7 @@ export interface RunMethod<C> {
    */
   run<N extends keyof C & string>(
     name: N,
-    input: InputOf<C[N]>,
+    input: OwnInputOf<C[N]>,
     options?: CommandRunOptions,
   ): Promise<CommandResult<AnswerOf<Pick<C, N>>>>;
 }

@@ -34,7 +34,7 @@ export interface DefineCommand<S extends Tables, E extends EventSchemas = NoEven
       CommandAccessOptions<S, TypeOf<C>, E, UserOf<Info>> &
       CommandUndoOptions<S, E, UserOf<Info>> &
       CommandRecordingOptions<TypeOf<C>, UserOf<Info>>,
-  ): SchemaCommand<S, C, A, E>;
+  ): SchemaCommand<S, C, A, E> & UserNeeds<UserOf<Info>>;
   <C extends Codec, A>(
     codec: C,
     handler: Handler<S, TypeOf<C>, A, E, Info>,
@@ -42,10 +42,13 @@ export interface DefineCommand<S extends Tables, E extends EventSchemas = NoEven
       CommandAccessOptions<S, TypeOf<C>, E, UserOf<Info>> &
       CommandUndoOptions<S, E, UserOf<Info>> &
       CommandRecordingOptions<TypeOf<C>, UserOf<Info>>,
-  ): Command<S, TypeOf<C>, A, E>;
+  ): Command<S, TypeOf<C>, A, E> & UserNeeds<UserOf<Info>>;
 }
 
 type UserOf<Info> = Info extends CallInfo<infer U> ? U : User;
+
+/** Marks the type of a command whose user has more than an `id`. The property does not exist at run time. */
+type UserNeeds<U extends User> = Pick<U, 'id'> extends U ? unknown : { readonly needsUser?: true };
 
 /** What `commandOn` returns. */
 export interface DefineCommands<S extends Tables, E extends EventSchemas = NoEvents> extends DefineCommand<S, E> {
@@ -103,7 +106,7 @@ type AnyHandler = (tx: unknown, input: unknown, info: EntryInfo) => unknown;
 
 const givenHandlers = new WeakMap<object, unknown>();
 
-/** The handler of a command without its check `allow`, for a trial whose writes are discarded. */
+/** The handler of a command without its check `allow`, for a timer, or a trial whose writes are discarded. */
 export function withoutAllow<H extends object>(handler: H): H {
   return (givenHandlers.get(handler) as H | undefined) ?? handler;
 }
@@ -118,7 +121,7 @@ function definer(wrap: (handler: AnyHandler) => AnyHandler) {
   };
 }
 
-/** Wraps a handler in its `allow` check, so that the check applies wherever the handler runs. */
+/** Wraps a handler in its `allow` check, so that the check applies unless a caller uses `withoutAllow`. */
 function withAllow(handler: AnyHandler, allow: unknown): AnyHandler {
   if (allow === undefined || allow === true) return handler;
   if (typeof allow !== 'function')

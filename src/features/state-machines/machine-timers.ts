@@ -122,7 +122,7 @@ export class MachineTimers {
     const open = PublicTransaction.openOf(tx as PublicTransaction);
     const { settings } = this.#parts;
     const row = this.#first(open.at)!;
-    fireTimer(open, row, next, settings.events);
+    fireTimer(open, row, next, settings);
     if (isRejected !== true) runCommandOf(tx, row, settings, entry);
   }
 

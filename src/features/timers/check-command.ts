@@ -8,6 +8,7 @@ import { normalizerOf } from '../../codecs/values/validate-and-copy.js';
 import { messageOf } from '../../platform/error-message.js';
 import { invalidDefinition, MemoirError } from '../../platform/errors.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
+import { encodeInput } from '../commands/command-input.js';
 import type { AnyCommand, CommandRecordingOptions } from '../commands/command-types.js';
 import { NODE_USER } from '../commands/own-calls.js';
 import { deletePath } from '../recorded-commands/omitted-fields.js';
@@ -29,7 +30,7 @@ export function checkTimerCommand(
   checkInputSize(`the input of ${name}`, given);
   if (!coders.has(command)) coders.set(command, valueCoder((command.schema ?? command.codec) as Codec));
   const coder = coders.get(command)!;
-  const input = coder.decode(coder.encode(given));
+  const input = coder.decode(encodeInput(name, coder, given));
   if (omit === true || omit.some((path) => deletePath(input, path.split('.')) > 0)) {
     const message = `a timer would store what the command ${name} has in \`omit\`: schedule an input without it`;
     throw new MemoirError('OptionInvalid', message, { path: `commands.${name}.omit` });
@@ -42,7 +43,8 @@ export function checkTimerCommand(
   return { type: typeOfCommand(name), version, data: isDeclared ? { input, inputRules } : { input } };
 }
 
-function nameOf(commands: ReadonlyMap<string, AnyCommand>, command: AnyCommand): string {
+/** The first name of a command. @throws `OptionInvalid` */
+export function nameOf(commands: ReadonlyMap<string, AnyCommand>, command: AnyCommand): string {
   for (const [name, registered] of commands) if (registered === command) return name;
   const message = 'the command of a timer is not among the `commands` of the store: pass it where you open the store';
   throw new MemoirError('OptionInvalid', message, { path: 'commands' });

@@ -16,9 +16,10 @@ import { changeOf } from '../../txn/writes/row-change.js';
 import type { EventDefinitions } from '../events/emitted-events.js';
 import { storedEvent } from '../events/stored-event.js';
 import { eventsOf } from '../events/transaction-events.js';
+import { nameOf } from './check-command.js';
 import { scheduledMeta } from './overdue-run.js';
 import { inputOfTimer, type TimerCommands } from './run-command.js';
-import { commandOfTimer, type TimerRow } from './timer-row.js';
+import { commandOfTimer, typeOfCommand, type TimerRow } from './timer-row.js';
 
 /** The most characters of an error that a parked timer stores. */
 const ERROR_LENGTH_MAX = 1000;
@@ -37,20 +38,31 @@ export function isFiring({ meta }: AnyBatch, change: AnyChange): boolean {
   return isNamed && systemTableOfChange(change)?.name === TIMERS_TABLE;
 }
 
+/** The name of the command that a timer has run in a batch; undefined for any other batch. */
+export function commandOfFiring(batch: AnyBatch): string | undefined {
+  const firing = batch.changes.find((change) => isFiring(batch, change));
+  return firing && commandOfTimer(firing.before as TimerRow);
+}
+
 /** Emits the event of a timer, if it has one, and removes the timer or moves it to its next time. */
 export function fireTimer(
   tx: OpenTransaction,
   row: TimerRow,
   next: number | undefined,
-  events: EventDefinitions,
+  { events, commands }: Pick<TimerCommands, 'commands'> & { readonly events: EventDefinitions },
 ): void {
-  if (commandOfTimer(row) === undefined) {
+  const name = commandOfTimer(row);
+  if (name === undefined) {
     const { type, data, stream } = eventOfTimer(row, events);
     eventsOf(tx).emitted.emit(type, data, { stream }, 'normalize');
   }
   const timers = tx.writer(TIMERS_TABLE);
-  if (next === undefined) timers.delete(row.timerKey);
-  else withNextSerial(tx, (serial) => timers.update(row.timerKey, { at: next, meta: scheduledMeta(row.meta), serial }));
+  if (next === undefined) return void timers.delete(row.timerKey);
+  // The timer takes the first name of its command, so that a later release can remove an old name.
+  const command = name === undefined ? undefined : commands.get(name);
+  const type = command === undefined ? row.type : typeOfCommand(nameOf(commands, command));
+  const moved = { at: next, type, meta: scheduledMeta(row.meta) };
+  withNextSerial(tx, (serial) => timers.update(row.timerKey, { ...moved, serial }));
 }
 
 /** Throws if this release lacks the event type, the command or its version, or if the data do not fit. */

@@ -5,8 +5,11 @@ import { definitionDigest, digestOf } from '../../codecs/schema-history/digests.
 import { shapeOf } from '../../codecs/shapes/shape-from-codec.js';
 import type { OutcomeRules } from '../../core/outcome-rules.js';
 import { MemoirError, releaseTooOld, show } from '../../platform/errors.js';
+import type { Warn } from '../../platform/warnings.js';
 import type { EntryInfo } from '../commands/command-types.js';
 import type { CommandSettings } from '../commands/commands-feature.js';
+import { withoutAllow } from '../commands/define-command.js';
+import { warnIfImpure } from '../commands/impure-commands.js';
 import { runInTransaction } from '../commands/own-calls.js';
 import { commandOfTimer, type TimerRow } from './timer-row.js';
 
@@ -30,13 +33,19 @@ export function inputOfTimer(row: TimerRow, { commandInputs, rules }: TimerComma
 export function runCommandOf(
   tx: { readonly at: number },
   row: TimerRow,
-  settings: TimerCommands,
+  settings: TimerCommands & { readonly development: boolean; readonly warn: Warn },
   entry?: EntryInfo,
 ): void {
   const name = commandOfTimer(row);
   if (name === undefined) return;
   const input = inputOfTimer(row, settings);
-  runInTransaction(tx, settings.commands.get(name)!, input, `memoir.timer:${row.serial}:${row.at}`, entry);
+  const definition = settings.commands.get(name)!;
+  // `allow` is about users, and it is the program that has scheduled the command.
+  const handler = withoutAllow(definition.handler);
+  const run = () => runInTransaction(tx, { handler }, input, `memoir.timer:${row.serial}:${row.at}`, entry);
+  // A state machine refuses an impure handler itself.
+  if (settings.development && entry === undefined) warnIfImpure(settings.warn, { name, definition }, run);
+  else run();
 }
 
 /** What a store records of its commands, among the names of `repeats`. If that is new, waiting timers are checked. */

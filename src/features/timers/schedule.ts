@@ -3,7 +3,7 @@ import type { WrittenOf } from '../../codecs/standard-schema/standard-types.js';
 import { MemoirError } from '../../platform/errors.js';
 import { TIMER_STATEMENTS, type HasTimerStatements, type TimerStatements } from './timer-statements.js';
 import type { Emitter } from '../../txn/transaction-types.js';
-import type { InputOf } from '../commands/command-types.js';
+import type { OwnInputOf } from '../commands/command-types.js';
 import type { ScheduleOptions } from './timer-types.js';
 
 /** The `tx` of a transaction or a command, in a store with or without events. */
@@ -11,9 +11,9 @@ type Scheduler<E extends Events> = Emitter<E> | { nextId(name: string): number }
 
 /**
  * Sets a timer that runs a command. When it is due, one transaction removes the timer and runs the handler, exactly
- * once, as the user `memoir.node`. A `Rejection` undoes the handler's writes and completes that firing: its batch has
- * `outcome: 'rejected'` and the `code` in its `meta`. Any other error of the handler parks the timer. If the handler
- * needs a projection that is being rebuilt, the timer and all later ones wait for it.
+ * once, as the user `{ id: 'memoir.node' }`, without calling `allow`. A `Rejection` undoes the handler's writes and
+ * completes that firing: its batch has `outcome: 'rejected'` and the `code` in its `meta`. Any other error parks the
+ * timer. If the handler needs a projection that is being rebuilt, the timer and all later ones wait for it.
  *
  * The timer stores the name of the command, and the input with its version, which `upcasts` convert. A timer that such
  * a handler sets is due 1 ms after `tx.at` or later. Keys, limits, undo and releases are as for a timer with an event.
@@ -41,7 +41,7 @@ type Scheduler<E extends Events> = Emitter<E> | { nextId(name: string): number }
 export function schedule<E extends Events, C extends { readonly handler: (...args: never) => unknown }>(
   tx: Scheduler<E>,
   command: C,
-  input: InputOf<C>,
+  input: OwnInputOf<C>,
   options: Omit<ScheduleOptions, 'stream'>,
 ): void;
 /**

@@ -173,8 +173,10 @@ export class TimerRunner implements DueWork {
   #fireOrReject(row: TimerRow, time: number, missed: MissedEvents): Outcome {
     const meta = firingMeta(row);
     if (commandOfTimer(row) === undefined) return this.#fire(row, time, meta);
+    const { projectionGuard, settings } = this.#parts;
+    const run = (tx: PublicTransaction) => projectionGuard.withoutStaleReads(() => runCommandOf(tx, row, settings));
     try {
-      return this.#fire(row, time, meta, (tx) => missed.watch(tx, () => runCommandOf(tx, row, this.#parts.settings)));
+      return this.#fire(row, time, meta, (tx) => missed.watch(tx, () => run(tx)));
     } catch (error) {
       if (!(error instanceof Rejection)) throw error;
       return this.#fire(row, time, { ...meta, code: rejectionReason(error).code, outcome: 'rejected' });
@@ -186,7 +188,7 @@ export class TimerRunner implements DueWork {
     const body = (tx: PublicTransaction): Outcome => {
       // Batches that delete expired rows can come before the body, and their subscribers can change timers.
       if (timerQueue.due(time, 1)[0] !== row) return { kind: 'none' };
-      fireTimer(PublicTransaction.openOf(tx), row, nextTimeOf(row, time, settings.repeats), settings.events);
+      fireTimer(PublicTransaction.openOf(tx), row, nextTimeOf(row, time, settings.repeats), settings);
       runCommand?.(tx);
       return { kind: 'fired' };
     };

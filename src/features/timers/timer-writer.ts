@@ -49,7 +49,7 @@ export const storeDefinitions = new WeakMap<OpenTransaction['engine'], Schedulab
 /** Checks the statements of a transaction on timers, and applies them. */
 export class TimerWriter implements TimerStatements {
   readonly #tx: OpenTransaction;
-  readonly #commands: Schedulable['commands'];
+  readonly #definitions: Schedulable;
   readonly #table: TimerTable | undefined;
   readonly #applied: TimerWrite[] | undefined;
 
@@ -57,16 +57,11 @@ export class TimerWriter implements TimerStatements {
    * @param table undefined if the store cannot have timers
    * @param applied collects the statements, for a transaction that repeats them at its commit
    */
-  constructor(
-    tx: OpenTransaction,
-    { events, commands }: Schedulable,
-    table: TimerTable | undefined,
-    applied?: TimerWrite[],
-  ) {
+  constructor(tx: OpenTransaction, definitions: Schedulable, table: TimerTable | undefined, applied?: TimerWrite[]) {
     this.#tx = tx;
-    this.#commands = commands;
+    this.#definitions = definitions;
     // Under the rules of 0.12, a machine without events has no timers.
-    this.#table = events.size > 0 || tx.rules.version >= 1 ? table : undefined;
+    this.#table = definitions.events.size > 0 || tx.rules.version >= 1 ? table : undefined;
     this.#applied = applied;
   }
 
@@ -75,9 +70,12 @@ export class TimerWriter implements TimerStatements {
   }
 
   schedule(type: unknown, data: unknown, options: unknown): void {
+    const { events, commands } = this.#definitions;
+    if (this.#tx.rules.version >= 1 && commands.has(type as string) && !events.has(type as string))
+      throw new MemoirError('EventUnknown', `${show(type)} is a command: pass the command itself, not its name`);
     const isCommand = this.#tx.rules.version >= 1 && isPlainObject(type);
     const content = isCommand
-      ? checkTimerCommand(this.#tx, this.#commands, type as unknown as AnyCommand, data)
+      ? checkTimerCommand(this.#tx, commands, type as unknown as AnyCommand, data)
       : eventsOf(this.#tx).emitted.check(type, data);
     if (this.#tx.guards.version >= 1) checkInputSize('a timer', options, OPTIONS_LIMIT);
     // Use a random key in `transactAsync`: concurrent transactions would get the same serial number, and conflict.

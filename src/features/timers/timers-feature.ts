@@ -1,6 +1,7 @@
 import { isPlainObject } from '../../codecs/values/plain-data.js';
 import { invalidDefinition as invalid, show } from '../../platform/errors.js';
 import type { StoreParts } from '../../core/store-parts.js';
+import type { ProjectionGuard } from '../../projections/projection-guard.js';
 import type { EventParts, EventSettings } from '../events/events-feature.js';
 import type { ExpirySettings } from '../expiry/expiry-feature.js';
 import { LeftTimers } from './left-timers.js';
@@ -16,6 +17,7 @@ export interface TimerSettings {
 
 export type TimerParts = EventParts & {
   readonly settings: TimerSettings & TimerCommands & EventSettings & ExpirySettings;
+  readonly projectionGuard: ProjectionGuard;
   readonly timerQueue: TimerQueue;
   readonly leftTimers: LeftTimers;
 };

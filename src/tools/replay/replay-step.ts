@@ -1,4 +1,5 @@
 import type { Tables } from '../../codecs/definitions/table-types.js';
+import { commandOfFiring } from '../../features/timers/fire-timer.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { batchForCaller } from '../../log/batches/defensive-copies.js';
 import { refusePromise } from '../../platform/async/promises.js';
@@ -63,6 +64,8 @@ export class ReplayStep {
   *#repeat(original: AnyBatch): Steps<Repeated> {
     const found = yield* settled(this.#settings.source.commandOf(original));
     this.warnings.checkBatch(original);
+    const fired = commandOfFiring(original);
+    if (fired !== undefined) return yield* this.#merge(original, { name: fired, reason: 'timer' });
     if (found === undefined || 'reason' in found) return yield* this.#merge(original, found);
     if (this.#isExcluded(original)) return yield* this.#merge(original, { name: found.name, reason: 'excluded' });
     let result = this.#replayer.run(original, found);

@@ -155,11 +155,12 @@ export type ChangeDifference<S extends Tables> = OriginalAndReplayed<Change<S> |
  * Why a command could not run again, besides an incomplete record. `unrecorded`: its batch has no record. `user`: its
  * handler reads a field of the user that was not recorded. `history`: it reads events that are no longer retained.
  * `removed`: `commands` lacks its name. `version`: no upcast reads its input. `input`: the schema of its version
- * refuses it. `excluded`: by the option `exclude`.
+ * refuses it. `excluded`: by the option `exclude`. `timer`: a timer has run it.
  */
 export type MergedReason =
   | IncompleteReason
   | 'unrecorded'
+  | 'timer'
   | 'user'
   | 'history'
   | 'removed'

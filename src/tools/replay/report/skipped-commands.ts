@@ -11,6 +11,7 @@ const OBSTACLES: Readonly<Partial<Record<MergedReason, string>>> = {
   input: 'the schema refuses its recorded input',
   omitted: 'a part of its input was left out',
   removed: 'the release does not have this command',
+  timer: 'a timer has run it',
   unread: 'the server refused its input, and so has not recorded that',
   unrecorded: 'it was not recorded',
   unstorable: 'its input could not be stored',

@@ -8,7 +8,7 @@ import { followersOf } from '../../../features/erasure/refolding/followers.js';
 import { GENERATED_KEY } from '../../../features/merge/fork-timers.js';
 import type { ReplayWarning } from '../../../features/merge/merge-types.js';
 import { outcomeOf } from '../../../features/recorded-commands/recorded-command.js';
-import { isFiring } from '../../../features/timers/fire-timer.js';
+import { commandOfFiring, isFiring } from '../../../features/timers/fire-timer.js';
 import { tupleOf, type AnyBatch, type AnyChange, type AnyEvent } from '../../../log/batch.js';
 import { TIMERS_SEQUENCE } from '../../../log/system-catalog/timers.js';
 import { show } from '../../../platform/errors.js';
@@ -104,7 +104,9 @@ export class Warnings {
   }
 
   /** Adds a warning, unless the batch has one of this kind. */
-  add(kind: ReplayWarning['kind'], { offset, meta: { command } }: AnyBatch, text: string): void {
+  add(kind: ReplayWarning['kind'], batch: AnyBatch, text: string): void {
+    const { offset, meta } = batch;
+    const command = commandOfFiring(batch) ?? meta['command'];
     const { warnings } = this.#target.link;
     for (let i = warnings.length - 1; warnings[i]?.offset === offset; i--) if (warnings[i]!.kind === kind) return;
     const warning =

@@ -31,7 +31,7 @@ export function mergeBatch(
     // The writes of a command are copied below, like those of any transaction.
     if (commandOfTimer(firing.before as TimerRow) === undefined) {
       if (commandOfTimer(timer) !== undefined) return;
-      repeatFiring(tx, timer, firing, parts.settings.events);
+      repeatFiring(tx, timer, firing, parts.settings);
       return renumberTimers(tx, numbers.drawer(tx, batch));
     }
   }

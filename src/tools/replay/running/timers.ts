@@ -1,8 +1,8 @@
 import { TIMERS_TABLE } from '../../../codecs/schema/table-roles.js';
-import type { EventDefinitions } from '../../../features/events/emitted-events.js';
 import { changedFields, withFields } from '../../../features/merge/merge-fields.js';
 import { fireTimer } from '../../../features/timers/fire-timer.js';
 import type { TimerRow } from '../../../features/timers/timer-row.js';
+import type { TimerDefinitions } from '../../../features/timers/left-timers.js';
 import type { AnyChange } from '../../../log/batch.js';
 import { lastTimerSerial, TIMERS_SEQUENCE } from '../../../log/system-catalog/timers.js';
 import type { OpenTransaction } from '../../../txn/transaction.js';
@@ -20,9 +20,9 @@ export function repeatFiring(
   tx: OpenTransaction,
   timer: TimerRow,
   { after }: AnyChange,
-  events: EventDefinitions,
+  definitions: TimerDefinitions,
 ): void {
-  fireTimer(tx, timer, timer.repeat === undefined ? undefined : (after as TimerRow | undefined)?.at, events);
+  fireTimer(tx, timer, timer.repeat === undefined ? undefined : (after as TimerRow | undefined)?.at, definitions);
 }
 
 /** Sets, cancels, parks or retries a timer as a batch did. Parking and retrying never create a missing timer. */

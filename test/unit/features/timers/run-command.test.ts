@@ -94,6 +94,27 @@ describe('a timer with a command', () => {
     expect(seen[0]).not.toBe(seen[1]);
   });
 
+  it('warns of an impure handler, unless it is impure on purpose', async () => {
+    const { options, errors } = manual();
+    const draw = (more: object) => command(z.null(), () => Math.random(), more);
+    const commands = { impure: draw({}), declared: draw({ deterministic: false }) };
+    const store = createStore({ tables, commands, ...options, mode: 'development' });
+    store.transact((tx) => Object.values(commands).forEach((one) => schedule(tx, one, null, { at: 0 })));
+    expect(await store.fireTimers()).toEqual({ fired: 2, parked: 0 });
+    await expect.poll(() => errors).toMatchObject([{ reason: 'ImpureCommand', path: 'commands.impure' }]);
+  });
+
+  it('names the command and z.null() if the input is undefined, as a run does', async () => {
+    const sweep = command(z.void(), () => {});
+    const lenient = command(z.string().default('all'), (_, what) => what);
+    const store = createStore({ tables, commands: { sweep, lenient }, timers: 'manual' });
+    const message = /command sweep is undefined.*z\.null\(\)/;
+    expect(() => store.transact((tx) => schedule(tx, sweep, undefined, { at: 0 }))).toThrow(message);
+    await expect(store.run('sweep', undefined)).rejects.toThrow(message);
+    expect(() => createFsm({ tables, commands: { sweep } }).encode('sweep', undefined)).toThrow(message);
+    expect(await store.run('lenient', undefined)).toMatchObject({ value: 'all' });
+  });
+
   it('is parked if its handler is asynchronous', async () => {
     const { options, errors } = manual();
     const job = command(z.null(), (() => Promise.resolve()) as never);
@@ -111,11 +132,35 @@ describe('a timer with a command', () => {
         store.transact((tx) => schedule(tx, args[0] as typeof cancel, args[1] as never, { at: 0, ...args[2] })),
       );
     refusal(place, { id: 'a', at: 0 }).toThrow('not among the `commands`');
+    refusal('cancel', { id: 'a' }).toThrow('pass the command itself');
     refusal(cancel, { id: 1 }).toThrow(expect.objectContaining({ code: 'RowInvalid' }));
     refusal(cancel, { id: 'a' }, { stream: 's' }).toThrow('has no `stream`');
     refusal(cancel, { id: 'a'.repeat(2 ** 17) }).toThrow('the timer for "cancel" has about');
     refusal(login, { password: 'secret' }).toThrow('`omit`');
     refusal(login, {}).not.toThrow();
+  });
+});
+
+describe.each(['store', 'machine'])('a timer in a %s', (kind) => {
+  /** Schedules `job` through a command, and fires it once. */
+  async function fired(job: typeof cancel) {
+    const set = command(z.null(), (tx) => schedule(tx, job, { id: 'a' }, { at: 10 }));
+    const options = { tables, commands: { job, set } };
+    if (kind === 'store') {
+      const store = createStore({ ...options, ...manual().options });
+      await store.run('set', null);
+      await store.fireTimers();
+      return store.now();
+    }
+    const machine = createFsm(options);
+    machine.apply({ index: 1, term: 1, data: machine.encode('set', null, { at: 1 }) });
+    machine.apply({ index: 2, term: 1, data: machine.timerEntries({ at: 30 })[0]! });
+    return machine.store.now();
+  }
+
+  it('does not ask `allow`', async () => {
+    const job = command.forUser()(Order, cancel.handler, { allow: () => false });
+    expect(timesIn(await fired(job))).toEqual({ a: 1 });
   });
 });
 
@@ -152,26 +197,37 @@ describe('on a shared log', () => {
   });
 });
 
-it('waits quietly for a projection that is being rebuilt', async () => {
-  const { log } = releaseFolder();
-  const onError = vi.fn();
-  const ran = vi.fn((tx: unknown) => void (tx as { spent: { size: number } }).spent.size);
-  const look = commandOn({ orders: sales })(z.null(), ran);
-  const options = { tables: { orders: sales }, commands: { look }, log, retain: 'all', mode: 'production' } as const;
-  const old = await openStore({ ...options, projections: [spent(1)] });
-  for (let id = 1; id <= 100; id++) await old.transact((tx) => tx.orders.insert({ id, buyer: `b${id}`, cents: 1 }));
-  await old.close();
-  const { onFold, reached, release } = holdBuild();
-  const store = await openStore({ ...options, projections: [spent(2, { onFold })], rebuild: 'online', onError });
-  onTestFinished(() => store.close());
-  await reached;
-  await store.transact((tx) => schedule(tx, look, null, { at: 0 }));
-  await expect.poll(() => ran).toHaveBeenCalled();
-  await expect(store.fireTimers()).rejects.toMatchObject({ code: 'ProjectionStale' });
-  release();
-  await expect.poll(() => listTimers(store.now()), { timeout: 10_000 }).toEqual([]);
-  expect(onError).not.toHaveBeenCalled();
-});
+it.each(['throws', 'catches', 'wraps'])(
+  'waits quietly for a rebuild, if the handler %s its error',
+  async (reaction) => {
+    const { log } = releaseFolder();
+    const onError = vi.fn();
+    const ran = vi.fn((tx: unknown) => {
+      try {
+        return (tx as { spent: { size: number } }).spent.size;
+      } catch (error) {
+        if (reaction === 'catches') return 0;
+        throw reaction === 'wraps' ? new Rejection('Unreadable', 'it cannot be read') : error;
+      }
+    });
+    const look = commandOn({ orders: sales })(z.null(), ran);
+    const options = { tables: { orders: sales }, commands: { look }, log, retain: 'all', mode: 'production' } as const;
+    const old = await openStore({ ...options, projections: [spent(1)] });
+    for (let id = 1; id <= 100; id++) await old.transact((tx) => tx.orders.insert({ id, buyer: `b${id}`, cents: 1 }));
+    await old.close();
+    const { onFold, reached, release } = holdBuild();
+    const store = await openStore({ ...options, projections: [spent(2, { onFold })], rebuild: 'online', onError });
+    onTestFinished(() => store.close());
+    await reached;
+    await store.transact((tx) => schedule(tx, look, null, { at: 0 }));
+    await expect.poll(() => ran).toHaveBeenCalled();
+    await expect(store.fireTimers()).rejects.toMatchObject({ code: 'ProjectionStale' });
+    release();
+    await expect.poll(() => listTimers(store.now()), { timeout: 10_000 }).toEqual([]);
+    expect(ran).toHaveLastReturnedWith(100);
+    expect(onError).not.toHaveBeenCalled();
+  },
+);
 
 describe('a new release', () => {
   const base = { tables, ...manual().options };
@@ -189,6 +245,14 @@ describe('a new release', () => {
     expect(await run({ ...base, commands: { cancel: upcast(({ id }) => ({ key: id })) } }, fire, times)).toEqual({
       a: 2,
     });
+  });
+
+  it.each(['a', 'rejected'])('can remove the old name of a repeating command that has fired: %s', async (id) => {
+    const { run } = releaseFolder();
+    await run(first, (store) => store.transact((tx) => schedule(tx as never, cancel, { id }, { at: 0, repeat: 5000 })));
+    await run({ ...base, commands: { abort: cancel, cancel } }, fire);
+    const timers = await run({ ...base, commands: { abort: cancel } }, (store) => listTimers(store.now()));
+    expect(timers).toMatchObject([{ command: 'abort', input: { id }, at: 5000 }]);
   });
 
   it.each([
@@ -266,6 +330,18 @@ describe('an erasure', () => {
 });
 
 describe('a fork', () => {
+  it('is not merged after a replay has copied the writes of a timer', async () => {
+    const store = createStore({ ...orders, ...manual().options, record: true });
+    for (const id of ['a', 'rejected']) await store.run('place', { id, at: 0 });
+    await store.fireTimers();
+    using fork = await store.fork({ at: 0 });
+    expect(await replay(store, { onto: fork, commands: orders.commands })).toMatchObject({
+      warnings: [{ kind: 'skipped', offset: 3, command: 'cancel' }],
+      skipped: [{ reason: 'NotRun', message: 'cancel in 2 batches: a timer has run it' }],
+    });
+    await expect(store.merge(fork, { timers: false })).rejects.toThrow('a timer has run it');
+  });
+
   it('merges the timers that it has set', async () => {
     const { store } = withTimers([]);
     using fork = await store.fork({});
@@ -364,6 +440,7 @@ describe('a state machine', () => {
       const { store, fork, report } = await replayed(undefined);
       expect([report.differences, timesIn(fork.now())]).toEqual([[], { again: 2, b: 2 }]);
       expect(listTimers(fork.now())).toEqual(listTimers(store.now()));
+      expect(report.warnings).toMatchObject([{ kind: 'skipped', command: 'cancel' }]);
     });
 
     it('leaves out a firing whose timer is no longer due', async () => {

@@ -53,11 +53,24 @@ it('parks a timer in a rollback, and runs the handler of the next release that h
   await expect.poll(() => times(node)).toEqual({ a: 7 });
 });
 
-it('waits for a rebuild without filling the log', async () => {
-  const later = commandOn(ledger.tables, ledger.events)(z.null(), (tx) =>
-    schedule(tx, ledger.commands.total, 'ada', { at: 0 }),
-  );
-  const commands = { ...ledger.commands, later };
+it('gives a repeating timer the first name of its command', async () => {
+  const { deploy, skews } = deployingCluster();
+  await (await deploy(orders)).run('place', { id: 'a', at: Date.now() + HOUR_MS, repeat: 24 * HOUR_MS });
+  const node = await deploy({ ...orders, commands: { abort: cancel, ...orders.commands } });
+  skews.set('n1', 2 * HOUR_MS);
+  await expect.poll(() => node.read((db) => listTimers(db))).toMatchObject([{ command: 'abort' }]);
+});
+
+it('waits for a rebuild without filling the log, even if the handler catches its error', async () => {
+  const look = commandOn(ledger.tables, ledger.events)(z.null(), (tx, _, entry) => {
+    try {
+      return ledger.commands.total.handler(tx as never, 'ada', entry);
+    } catch {
+      return undefined;
+    }
+  });
+  const later = commandOn(ledger.tables, ledger.events)(z.null(), (tx) => schedule(tx, look, null, { at: 0 }));
+  const commands = { ...ledger.commands, later, look };
   const { deploy, leader } = await ledgerCluster({ commands, projections: [totals()] });
   await leader().run('pay', ada(1));
   let isBroken = true;
