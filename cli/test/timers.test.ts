@@ -27,7 +27,7 @@ it('reads, replays and undoes the timers of a program that has commands and no e
     ['compact', dir, '--keep', '100'],
   ])
     expect([args[0], await memoir(...args, ...definitions)]).toMatchObject([args[0], { code: 0, err: '' }]);
-  const answer = await memoir('sql', dir, 'select timerKey from "memoir.timers"', '--json');
+  const answer = await memoir('sql', dir, 'select timerKey from "memoir.timers"', '--json', ...definitions);
   expect([valuesIn(answer), answer.err]).toEqual([[{ timerKey: 'a' }], '']);
   await using reader = await openStore({ ...orders, log: fileLog({ dir }), readOnly: true });
   expect(listTimers(reader.now())).toMatchObject([{ key: 'a' }]);

@@ -190,7 +190,7 @@ export type InputOf<C> = C extends { readonly schema: infer Z }
     ? I
     : never;
 
-/** The input for `store.run` and `schedule`. Their user has only an `id`, so no input fits a command that needs more. */
+/** The input for `store.run` and `schedule`. Their user has only an `id`, so nothing fits a command that needs more. */
 export type OwnInputOf<C> = InputOf<C> &
   (Required<C> extends { readonly needsUser: true } ? { 'the user of this call has only an id': never } : unknown);
 
