@@ -93,8 +93,8 @@ export function decider<S, C, F extends AnyFact>(definition: Decider<S, C, F>): 
 /**
  * Runs a command on an event stream, within a transaction: computes the stream's state from its events, lets the
  * decider decide, and emits the resulting events into the stream. Events that were truncated do not count.
- * If it throws, it has emitted nothing, so the body can catch the error and continue. The store keeps recent states
- * that are plain data, so the next call reads only the newer events.
+ * If it throws, it has emitted nothing, so the body can catch the error and continue. For a long stream that is used
+ * repeatedly, the store keeps the state if it is small and plain data, so the next call reads only the newer events.
  *
  * @param tx the transaction; its store must define the decider's events
  * @param stream the name of the stream, for example `account-7`

@@ -10,11 +10,28 @@ import { cloneStored } from '../../../codecs/values/plain-data.js';
 import type { AnyStreamEvent } from '../../../log/events/event-stream-types.js';
 import { LoggedStream } from '../event-stream.js';
 import { StateStream, type AnyStream } from '../stream-state/state-stream.js';
-import { NOT_COPYABLE, type Evolver, type KeptState, type StateCache } from './state-cache.js';
+import type { Entry, Evolver, StateCache } from './state-cache.js';
 import { copyState, type StateCopy } from './state-copy.js';
 
-/** The estimated memory of a kept state, without the state itself, in bytes. */
+/** The estimated memory of an entry, without its state, in bytes. */
 const ENTRY_BYTES = 200;
+
+/** A decider's use of a stream. Its state is measured at `measureAt` events; undefined means that states are kept. */
+type Use = Entry & { measureAt: number | undefined };
+
+/** The state of a stream up to a position. No program has a reference to it. */
+interface KeptState extends Entry {
+  state: unknown;
+  /** The same state, from a fold of its own; see `copyState`. */
+  twin: unknown;
+  /** The log must have the batches from this one on, for a fold from the start to succeed. */
+  firstOffset: number;
+  /** The position and the offset of the last event in the state. */
+  position: number;
+  offset: number;
+  /** The offset of that event in the tables of `streamsAsState`; undefined if it is not there. */
+  storedOffset: number | undefined;
+}
 
 /** A stream as a transaction sees it. */
 export interface FoldedStream {
@@ -48,7 +65,7 @@ export class CachedFolds {
   readonly #cache: StateCache;
   readonly #offset: number;
   /** The states that include events of this transaction. */
-  readonly #own = new Map<string, KeptState>();
+  readonly #own = new Map<string, Entry>();
 
   /** @param offset the offset that the transaction's events have */
   constructor(cache: StateCache, offset: number) {
@@ -56,32 +73,41 @@ export class CachedFolds {
     this.#offset = offset;
   }
 
+  /**
+   * The first use of a stream is only noted, and the second measures the state. If it is small for the number of
+   * events, it is kept from the third use on. Otherwise it is measured again when the stream has doubled.
+   */
   stateOf(source: FoldedStream, by: Evolver): unknown {
     const { stream, start } = source;
-    const id = start > stream.head || this.#cache.parts.retained.isErasing ? undefined : this.#cache.idOf(by);
-    if (id === undefined) return foldEvents(stream, by, by.initialState());
+    const length = stream.head - start + 1;
+    const bytesMax = this.#cache.stateBytesMax(length);
+    if (bytesMax === 0 || this.#cache.parts.retained.isErasing) return foldEvents(stream, by, by.initialState());
+    // A truncated stream counts as a new one.
+    const name = `${this.#cache.idOf(by)} ${start} ${stream.name}`;
+    const use = this.#cache.get(name) as Use | undefined;
+    if (use === undefined || use.measureAt !== undefined) {
+      const state = foldEvents(stream, by, by.initialState());
+      if (use === undefined) this.#cache.set(name, { bytes: ENTRY_BYTES + name.length, measureAt: 0 } as Use);
+      else if (length >= use.measureAt!) use.measureAt = copyState(state, undefined, bytesMax) ? undefined : 2 * length;
+      return state;
+    }
     let base: KeptState | undefined;
     let copy: StateCopy | undefined;
     for (const { lastOffset, states, prefix } of this.#levels()) {
-      const key = `${prefix} ${id} ${stream.name}`;
-      let kept = states.get(key);
-      if (kept?.state === NOT_COPYABLE) {
-        const state = foldEvents(stream, by, by.initialState());
-        if (this.#copy(state, undefined) !== undefined) states.delete(key);
-        return state;
-      }
+      const key = `${prefix} ${name}`;
+      let kept = states.get(key) as KeptState | undefined;
       if (kept === undefined || kept.offset > lastOffset || kept.offset < (base?.offset ?? 0) || !fits(kept, source))
         kept = base === undefined ? withoutEvents(by, start) : fork(base, copy!);
       const events = stream.read({ from: kept.position + 1 });
       // `evolve` may modify the state and then throw.
       states.delete(key);
       advance(kept, by, events, lastOffset);
-      copy = this.#copy(kept.state, kept.twin);
-      kept.bytes = ENTRY_BYTES + key.length + 2 * (copy?.bytes ?? 0);
+      copy = copyState(kept.state, kept.twin, bytesMax);
       if (copy === undefined) {
-        states.set(key, { ...kept, state: NOT_COPYABLE, twin: undefined });
+        use.measureAt = 2 * length;
         return foldEvents(stream, by, kept.state, kept.position + 1);
       }
+      kept.bytes = ENTRY_BYTES + key.length + 2 * copy.bytes;
       kept.storedOffset = storedOffset(stream, kept.position);
       if (kept.position >= start) states.set(key, kept);
       if (kept.position === stream.head) break;
@@ -99,14 +125,10 @@ export class CachedFolds {
     if (before <= retained.head) return [logged, own];
     return [logged, { lastOffset: before, states: this.#cache, prefix: `pending-${committer.reverts}` }, own];
   }
-
-  #copy(state: unknown, twin: unknown): StateCopy | undefined {
-    return copyState(state, twin, this.#cache.bytesMax / 2);
-  }
 }
 
 function withoutEvents(by: Evolver, start: number): KeptState {
-  const positions = { start, firstOffset: 1, position: start - 1, offset: 0, storedOffset: undefined };
+  const positions = { firstOffset: 1, position: start - 1, offset: 0, storedOffset: undefined };
   return { state: by.initialState(), twin: by.initialState(), bytes: 0, ...positions };
 }
 
@@ -121,15 +143,15 @@ function advance(kept: KeptState, by: Evolver, events: Iterable<AnyStreamEvent>,
     if (offset > lastOffset) return;
     kept.twin = by.evolve(kept.twin as never, cloneStored(event) as never);
     kept.state = by.evolve(kept.state as never, event as never);
-    if (position === kept.start) kept.firstOffset = offset;
+    if (kept.offset === 0) kept.firstOffset = offset;
     kept.position = position;
     kept.offset = offset;
   }
 }
 
 /** True if the stream still begins with the events of a state, and if they could be read again. */
-function fits(kept: KeptState, { stream, logged, start }: FoldedStream): boolean {
-  if (kept.start !== start || kept.position > stream.head) return false;
+function fits(kept: KeptState, { stream, logged }: FoldedStream): boolean {
+  if (kept.position > stream.head) return false;
   // A stream that was forgotten can reach the same position again, but only in a later batch.
   if (kept.storedOffset !== storedOffset(stream, kept.position)) return false;
   const isLogged = LoggedStream.canReach(logged, kept.firstOffset);

@@ -11,30 +11,8 @@ export interface Evolver {
   readonly evolve: (state: never, event: never) => unknown;
 }
 
-/** The deciders that compute the same states. */
-interface KnownDecider {
-  readonly id: number;
-  readonly parts: readonly unknown[];
-}
-
-export const NOT_COPYABLE = /* @__PURE__ */ Symbol('not copyable');
-
-/** The state of a stream up to a position. No program has a reference to it. */
-export interface KeptState {
-  /** `NOT_COPYABLE` marks a stream whose last state could not be kept. */
-  state: unknown;
-  /** The same state, from a fold of its own; see `copyState`. */
-  twin: unknown;
+export interface Entry {
   bytes: number;
-  /** The stream's first position that was not truncated. */
-  readonly start: number;
-  /** The log must have the batches from this one on, for a fold from the start to succeed. */
-  firstOffset: number;
-  /** The position and the offset of the last event in the state. */
-  position: number;
-  offset: number;
-  /** The offset of that event in the tables of `streamsAsState`; undefined if it is not there. */
-  storedOffset: number | undefined;
 }
 
 interface CacheParts {
@@ -43,24 +21,27 @@ interface CacheParts {
   readonly settings: { readonly releases: { readonly version: number } | undefined };
 }
 
-/** A program may create its decider for each call. After this many, states are kept from a decider's second call on. */
-const NEW_DECIDERS_MAX = 100;
+/** A shorter stream is folded about as fast as its state is found. */
+const EVENTS_MIN = 64;
+/** Copying this many bytes of a state takes about a tenth as long as reading an event. */
+const BYTES_PER_EVENT = 4;
 /** The number of deciders that are remembered for one `evolve`. */
 const VARIANTS_MAX = 16;
 /** The heap is checked whenever the cache has grown by this many bytes. */
 const CHECK_BYTES = 2 ** 17;
 
+const generationBytes = (): number => Math.min(2 ** 25, (HEAP_SHARE * heap.limit) / 2);
+
 /**
- * The recent states of a store's deciders, in two generations. A state that is used moves to the young one. When that
+ * The recent states of a store's deciders, in two generations. An entry that is used moves to the young one. When that
  * is full, it replaces the old one.
  */
 export class StateCache {
   readonly parts: CacheParts;
-  readonly #deciders = new WeakMap<object, KnownDecider[]>();
+  readonly #deciders = new WeakMap<object, { readonly id: number; readonly parts: readonly unknown[] }[]>();
   #deciderCount = 0;
   #young = new Generation();
   #old = new Generation();
-  #checkedBytes = -Infinity;
   #isCurrent: (() => boolean) | undefined;
 
   constructor(parts: CacheParts) {
@@ -71,9 +52,9 @@ export class StateCache {
     });
   }
 
-  /** The size of a generation. */
-  get bytesMax(): number {
-    return Math.min(2 ** 25, (HEAP_SHARE * heap.limit) / 2);
+  /** The size of the largest state that is worth keeping for a stream with this number of events. */
+  stateBytesMax(length: number): number {
+    return length < EVENTS_MIN ? 0 : Math.min(BYTES_PER_EVENT * length, generationBytes() / 2);
   }
 
   /** Returns a function that is true until a restore, an erasure or a release may have changed the logged events. */
@@ -84,11 +65,8 @@ export class StateCache {
     return () => stamp.isValid && settings.releases?.version === version;
   }
 
-  /**
-   * The id of a decider; undefined if its state should not be kept. Deciders are the same if only `decide` differs.
-   * Their other fields count, since `evolve` may read `this`.
-   */
-  idOf(by: Evolver): number | undefined {
+  /** Deciders have the same id if only `decide` differs. Their other fields count, since `evolve` may read `this`. */
+  idOf(by: Evolver): number {
     const parts: unknown[] = [by.evolve, by.initialState];
     for (const [name, value] of Object.entries(by)) if (name !== 'decide') parts.push(name, value);
     const variants = getOrInsert(this.#deciders, isPlainObject(by) ? by.evolve : by, () => []);
@@ -98,54 +76,47 @@ export class StateCache {
     if (known !== undefined) return known.id;
     const id = ++this.#deciderCount;
     if (variants.unshift({ id, parts }) > VARIANTS_MAX) variants.pop();
-    return id <= NEW_DECIDERS_MAX ? id : undefined;
+    return id;
   }
 
-  get(key: string): KeptState | undefined {
+  get(key: string): Entry | undefined {
     if (this.#isCurrent?.() !== true) {
       this.clear();
       this.#isCurrent = this.watchHistory();
     }
-    return this.#young.states.get(key) ?? this.#old.states.get(key);
+    const old = this.#old.get(key);
+    if (old !== undefined) this.set(key, old);
+    return this.#young.get(key);
   }
 
-  set(key: string, kept: KeptState): void {
+  set(key: string, entry: Entry): void {
     this.delete(key);
-    if (this.#young.bytes + kept.bytes > this.bytesMax) {
+    if (this.#young.bytes + entry.bytes > generationBytes()) {
       this.#old = this.#young;
       this.#young = new Generation();
-      this.#checkedBytes = -Infinity;
     }
-    this.#young.add(key, kept);
-    if (this.#young.bytes < this.#checkedBytes + CHECK_BYTES) return;
-    this.#checkedBytes = this.#young.bytes;
+    this.#young.set(key, entry);
+    this.#young.bytes += entry.bytes;
+    if (this.#young.bytes < this.#young.checkedBytes + CHECK_BYTES) return;
+    this.#young.checkedBytes = this.#young.bytes;
     // After the transaction: the check may use the clock, which the purity guard would blame on the command.
     void detached(() => Promise.resolve().then(this.parts.retained.usage.beforeCaching));
   }
 
   delete(key: string): void {
-    this.#young.delete(key);
-    this.#old.delete(key);
+    for (const generation of [this.#young, this.#old]) {
+      generation.bytes -= generation.get(key)?.bytes ?? 0;
+      generation.delete(key);
+    }
   }
 
   clear(): void {
     this.#young = new Generation();
     this.#old = new Generation();
-    this.#checkedBytes = -Infinity;
   }
 }
 
-class Generation {
-  readonly states = new Map<string, KeptState>();
+class Generation extends Map<string, Entry> {
   bytes = 0;
-
-  add(key: string, kept: KeptState): void {
-    this.states.set(key, kept);
-    this.bytes += kept.bytes;
-  }
-
-  delete(key: string): void {
-    this.bytes -= this.states.get(key)?.bytes ?? 0;
-    this.states.delete(key);
-  }
+  checkedBytes = -Infinity;
 }

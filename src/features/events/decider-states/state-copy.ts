@@ -30,14 +30,16 @@ export function copyState(state: unknown, twin: unknown, bytesMax: number): Stat
 
 class StateCopier {
   #bytes = 0;
-  #isExact = true;
+  #bytesMax = 0;
+  #isCopyable = true;
   readonly #copies = new Map<object, object>();
   /** The copies that are still empty. A list instead of recursion, since a state can have any depth. */
   readonly #empty: (readonly [original: object, twin: unknown, copy: object])[] = [];
 
   run(original: unknown, twin: unknown, bytesMax: number): StateCopy | undefined {
+    this.#bytesMax = bytesMax;
     const state = this.#copy(original, twin);
-    while (this.#isExact && this.#bytes <= bytesMax) {
+    while (this.#isCopyable && this.#bytes <= bytesMax) {
       const next = this.#empty.pop();
       if (next === undefined) return { state, bytes: this.#bytes };
       this.#fill(...next);
@@ -47,12 +49,13 @@ class StateCopier {
 
   #copy(value: unknown, twin: unknown): unknown {
     this.#bytes += VALUE_BYTES + (typeof value === 'string' ? value.length : 0);
+    if (this.#bytes > this.#bytesMax) this.#isCopyable = false;
     if (value === null || (typeof value !== 'object' && typeof value !== 'function') || value === twin) return value;
     if (isDate(value) && isReadOnly(value)) return value;
     let copy = this.#copies.get(value);
     if (copy !== undefined) return copy;
     copy = this.#create(value);
-    if (copy === undefined) this.#isExact = false;
+    if (copy === undefined) this.#isCopyable = false;
     else {
       this.#bytes += OBJECT_BYTES;
       this.#copies.set(value, copy);
@@ -83,27 +86,28 @@ class StateCopier {
   #fill(original: object, twin: unknown, copy: object): void {
     if (copy instanceof Map || copy instanceof Set) this.#fillEntries(original as Collection, twin, copy);
     if (Array.isArray(copy)) this.#fillArray(original as unknown[], Array.isArray(twin) ? twin : [], copy);
-    else if (copy instanceof Uint8Array) this.#isExact &&= hasOnlyItems(original as Uint8Array);
+    else if (copy instanceof Uint8Array) this.#isCopyable &&= hasOnlyItems(original as Uint8Array);
     else this.#fillFields(original, (twin ?? {}) as Record<string, unknown>, copy as Record<string, unknown>);
     if (Object.isExtensible(original)) return;
     if (Object.isFrozen(original)) Object.freeze(copy);
-    else this.#isExact = false;
+    else this.#isCopyable = false;
   }
 
   #fillArray(original: readonly unknown[], twin: readonly unknown[], copy: unknown[]): void {
-    this.#isExact &&= hasOnlyItems(original);
-    for (let i = 0; i < original.length && this.#isExact; i++) {
-      this.#isExact = i in original;
+    for (let i = 0; i < original.length && this.#isCopyable; i++) {
+      this.#isCopyable = i in original;
       copy.push(this.#copy(original[i], twin[i]));
     }
+    this.#isCopyable &&= hasOnlyItems(original);
   }
 
   #fillFields(original: object, twin: Record<string, unknown>, copy: Record<string, unknown>): void {
     const isFrozen = Object.isFrozen(original);
     for (const name of Reflect.ownKeys(original)) {
+      if (!this.#isCopyable) return;
       const field = Object.getOwnPropertyDescriptor(original, name)!;
       const isOrdinary = isFrozen ? 'value' in field : field.writable === true && field.configurable === true;
-      if (!isOrdinary || field.enumerable !== true || typeof name === 'symbol') this.#isExact = false;
+      if (!isOrdinary || field.enumerable !== true || typeof name === 'symbol') this.#isCopyable = false;
       else setOwn(copy, name, this.#copy(field.value, twin[name]));
     }
   }
@@ -111,6 +115,7 @@ class StateCopier {
   #fillEntries(original: Collection, twin: unknown, copy: Collection): void {
     const twins = twin instanceof Map || twin instanceof Set ? twin.entries() : undefined;
     for (const [key, value] of original.entries()) {
+      if (!this.#isCopyable) return;
       const other = twins?.next().value;
       if (copy instanceof Set) copy.add(this.#copy(key, other?.[0]));
       else copy.set(this.#copy(key, other?.[0]), this.#copy(value, other?.[1]));

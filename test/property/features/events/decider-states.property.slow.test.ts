@@ -2,11 +2,12 @@
  * Runs random programs with deciders that modify their states. After each step, a decision from the kept state must
  * have the outcome of one that folds the whole stream: the same state, with the same references, or the same error.
  */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import * as z from 'zod';
 
 import { createStore, decideOn, event, forgetStream, MemoirError, table } from '../../../../src/entries/index.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
+import { StateCache } from '../../../../src/features/events/decider-states/state-cache.js';
 import type { Store, Tx } from '../../../model/harness/store-types.js';
 import { allowWarnings } from '../../../support/assertions/warnings.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
@@ -115,7 +116,18 @@ function probe(tx: Tx, stream: string, by: Decider, isCold: boolean): unknown {
 type Kind = 'memory' | 'folder' | 'shared log';
 const reached = new Set<string>();
 
+/** Keeps the states of short streams too, until the test ends. A spy would record millions of calls. */
+function allowStates(bytesMax: (length: number) => number): void {
+  const usual = Object.getOwnPropertyDescriptors(StateCache.prototype);
+  StateCache.prototype.stateBytesMax = bytesMax;
+  onTestFinished(() => void Object.defineProperties(StateCache.prototype, usual));
+}
+
+/** With the lower limits, some states are too large at times. */
+let bytesPerEvent = 0;
+
 async function runProgram(kind: Kind, random: TestRandom): Promise<void> {
+  bytesPerEvent = random.pick([150, 500, 10_000, 10_000]);
   const medium = new BlockMedium();
   const folder = kind === 'folder' ? releaseFolder().log : undefined;
   const keep = { batches: random.pick([3, 8, 1000]) };
@@ -216,6 +228,7 @@ describe.each(testSeeds)('warm and cold decisions have the same outcome, seed %i
     ['folder', 60, []],
     ['shared log', 100, ['shared log: OffsetCompacted', 'a load was spared']],
   ] as const)('in %s', async (kind, programs, rare) => {
+    allowStates((length) => bytesPerEvent * length);
     for (let i = 0; i < runs(programs); i++) await runProgram(kind, new TestRandom(seed + i));
     expect([...reached]).toEqual(expect.arrayContaining([`${kind}: warm`, ...rare]));
   });

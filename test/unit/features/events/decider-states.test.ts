@@ -38,6 +38,11 @@ function filled(options = {}) {
   return store;
 }
 
+/** The last of these uses of a stream keeps its state. */
+function thrice(use: () => unknown): void {
+  for (let i = 0; i < 3; i++) use();
+}
+
 const keptBytes = (store: Pick<ReturnType<typeof filled>, 'stats'>) =>
   store.stats().memory!.otherBytes!['deciderStates']!;
 const logOn = (medium: BlockMedium) => sharedLog(() => Promise.resolve(medium.open()), { name: 'n', writers: 'many' });
@@ -46,27 +51,28 @@ describe('a repeated decision', () => {
   it.each([false, true])('folds only the newer events (streamsAsState: %s)', (streamsAsState) => {
     const store = filled({ streamsAsState });
     const { by, calls } = summing();
-    store.transact((tx) => decideOn(tx, 's', by, 1));
+    thrice(() => store.transact((tx) => decideOn(tx, 's', by, 1)));
     calls.count = 0;
-    expect(store.transact((tx) => decideOn(tx, 's', by, 1)).result.state).toEqual({ sum: 102 });
+    expect(store.transact((tx) => decideOn(tx, 's', by, 1)).result.state).toEqual({ sum: 104 });
     expect(calls.count).toBe(3);
   });
 
   it('does not fold the earlier events of its transaction or of pending batches again', async () => {
     await using store = await openStore({ events, log: logOn(new BlockMedium()), retain: 'all' });
     const { by, calls } = summing();
+    await store.transact((tx) => fill(tx));
     const hundred = Array.from({ length: 100 });
     await store.transact((tx) => hundred.forEach(() => decideOn(tx, 's', by, 1)));
     const results = await Promise.all(hundred.map(() => store.transact((tx) => decideOn(tx, 's', by, 1))));
-    expect(results.at(-1)!.result.state).toEqual({ sum: 200 });
-    expect(calls.count).toBeLessThan(5 * 200);
+    expect(results.at(-1)!.result.state).toEqual({ sum: 300 });
+    expect(calls.count).toBeLessThan(4 * 100 + 5 * 200);
   });
 
   it('finds the state with another `decide`, as `tryDecideOn` passes it', () => {
     const store = filled();
     const { by, calls } = summing();
     const either = eitherDecider({ ...by, decide: () => ({ _tag: 'Right', right: [] }) });
-    store.transact((tx) => tryDecideOn(tx, 's', either, 0));
+    thrice(() => store.transact((tx) => tryDecideOn(tx, 's', either, 0)));
     calls.count = 0;
     expect(store.transact((tx) => tryDecideOn(tx, 's', either, 0)).result).toMatchObject({
       right: { state: { sum: 100 } },
@@ -77,9 +83,11 @@ describe('a repeated decision', () => {
   it('has the same result on all nodes of a cluster', async () => {
     const { by, calls } = summing();
     const pay = commandOn({}, events)(z.int(), (tx, n) => decideOn(tx, 's', by, n).state.sum);
-    const [node] = await testCluster().openThree({ tables: {}, events, streamsAsState: true, commands: { pay } });
-    for (let i = 1; i <= 40; i++) expect((await node.run('pay', 1)).value).toBe(i);
-    expect(calls.count).toBeLessThan(3 * 40 * 6);
+    const commands = { pay, fill: commandOn({}, events)(z.int(), (tx, n) => fill(tx, n)) };
+    const [node] = await testCluster().openThree({ tables: {}, events, streamsAsState: true, commands });
+    await node.run('fill', 100);
+    for (let i = 1; i <= 40; i++) expect((await node.run('pay', 1)).value).toBe(100 + i);
+    expect(calls.count).toBeLessThan(3 * (4 * 100 + 40 * 6));
   });
 
   it('is refused once a newer release has added an event of an unknown type', async () => {
@@ -91,6 +99,7 @@ describe('a repeated decision', () => {
       retain: 'all',
     });
     const { by } = summing();
+    await older.transact((tx) => fill(tx));
     const decide = () => older.transact((tx) => decideOn(tx, 's', by, 1));
     for (let i = 0; i < 3; i++) await decide();
     await newer.transact((tx) => [tx.emit('Moved', {}, { stream: 's' }), tx.emit('Paid', { n: 1 }, { stream: 's' })]);
@@ -100,14 +109,16 @@ describe('a repeated decision', () => {
 
   it('needs no load from a shared log, but fails like a cold one where nothing loads', async () => {
     await using store = await openStore({ events, log: logOn(new BlockMedium()), keep: { batches: 2 }, retain: 'all' });
-    for (let i = 0; i < 10; i++) await store.transact((tx) => fill(tx, 1));
+    for (let i = 0; i < 10; i++) await store.transact((tx) => fill(tx, 10));
     const { by } = summing();
     const countRuns = async (): Promise<number> => {
       let runs = 0;
       await store.transactAsync((tx) => (runs++, Promise.resolve(decideOn(tx, 's', by, 1))));
       return runs;
     };
-    expect([await countRuns(), await countRuns(), await countRuns()]).toEqual([2, 1, 1]);
+    expect(await countRuns()).toBe(2);
+    for (let i = 0; i < 2; i++) await countRuns();
+    expect([await countRuns(), await countRuns()]).toEqual([1, 1]);
     await expect(store.transact((tx) => decideOn(tx, 's', by, 1))).rejects.toMatchObject({ reason: 'AsyncReadNeeded' });
   });
 
@@ -116,23 +127,31 @@ describe('a repeated decision', () => {
     const personal = { table: 'users', key: 'user', fields: { n: 0 } } as const;
     const Paid = event(z.object({ user: z.string(), n: z.int() }), { personal });
     const store = createStore({ tables: { users }, events: { Paid }, streamsAsState: true, personalMeta: [] });
-    store.transact((tx) => [tx.users.put({ id: 'ada' }), tx.emit('Paid', { user: 'ada', n: 5 }, { stream: 's' })]);
+    store.transact((tx) => {
+      tx.users.put({ id: 'ada' });
+      for (let i = 0; i < 100; i++) tx.emit('Paid', { user: 'ada', n: 5 }, { stream: 's' });
+    });
     const by = { ...summing().by, decide: () => [] };
     const sumIn = (tx: object) => decideOn(tx as Tx, 's', by, 0).state.sum;
-    expect(store.transact(sumIn).result).toBe(5);
+    thrice(() => expect(store.transact(sumIn).result).toBe(500));
     const erased = deferred();
-    const running = store.transactAsync((tx) => erased.promise.then(() => sumIn(tx)));
+    const running = store.transactAsync((tx) => erased.promise.then(() => (thrice(() => sumIn(tx)), sumIn(tx))));
     await store.erase({ table: 'users', key: 'ada' });
     expect(keptBytes(store)).toBe(0);
     erased.resolve();
     const { result } = await running;
-    expect([result, store.transact(sumIn).result]).toEqual([0, 0]);
+    expect(result).toBe(0);
+    thrice(() => expect(store.transact(sumIn).result).toBe(0));
   });
 });
 
 describe('deciders with a parameter', () => {
   const sums = (all: readonly object[], store = filled()) =>
-    all.map((by) => store.transact((tx) => decideOn(tx, 's', by as never, 0)).result.state);
+    all.map((by) => {
+      const sum = () => store.transact((tx) => decideOn(tx, 's', by as never, 0)).result.state;
+      thrice(sum);
+      return sum();
+    });
   const base = { initialState: () => 0, decide: () => [] };
 
   it('have their own states if they are closures', () => {
@@ -159,19 +178,6 @@ describe('deciders with a parameter', () => {
     expect(sums([...objects, new Scaled(3), new Scaled(4)])).toEqual([100, 200, 300, 400]);
   });
 
-  it('stop filling the memory if they are created for each call', () => {
-    const store = filled();
-    const decideOften = () =>
-      sums(
-        Array.from({ length: 150 }, () => summing().by),
-        store,
-      );
-    decideOften();
-    const bytes = keptBytes(store);
-    decideOften();
-    expect(keptBytes(store)).toBe(bytes);
-  });
-
   it('see a variable change under the rules of 0.12, which keep no states', () => {
     const store = filled(olderRules({}));
     let rate = 1;
@@ -186,19 +192,21 @@ describe('kept states', () => {
   it('are not left by a rollback or a dry run', () => {
     const store = createStore({ events });
     const { by } = summing();
-    const twice = (tx: Tx) => [decideOn(tx, 's', by, 1), decideOn(tx, 's', by, 1)];
-    store.with(twice);
-    expect(() => store.transact((tx) => [twice(tx), decideOn(tx, 's', by, 0.5)])).toThrow('Paid');
-    expect(keptBytes(store)).toBe(0);
+    const pay = (tx: Tx, n: number) => [fill(tx), thrice(() => decideOn(tx, 's', by, n))];
+    store.with((tx) => pay(tx, 5));
+    expect(() => store.transact((tx) => [pay(tx, 7), decideOn(tx, 's', by, 0.5)])).toThrow('Paid');
+    store.transact((tx) => fill(tx, 103));
+    expect(store.transact((tx) => decideOn(tx, 's', by, 0)).result.state).toEqual({ sum: 103 });
   });
 
   it('stay within their share of the heap, and are released when it is nearly full', async () => {
     const heap = useSmallHeap();
     const store = createStore({ events });
-    const streams = Array.from({ length: 1000 }, (_, i) => `s-${i}`);
-    store.transact((tx) => streams.forEach((stream) => fill(tx, 1, stream)));
+    const streams = Array.from({ length: 400 }, (_, i) => `s-${i}`);
+    store.transact((tx) => streams.forEach((stream) => fill(tx, 64, stream)));
     const { by } = summing();
-    const decideOnAll = () => store.with((tx) => streams.forEach((stream) => decideOn(tx, stream, by, 0)));
+    const decideOnAll = () =>
+      store.with((tx) => streams.forEach((stream) => thrice(() => decideOn(tx, stream, by, 0))));
     decideOnAll();
     await Promise.resolve();
     expect(keptBytes(store)).toBeGreaterThan(LIMIT / 32);
@@ -207,15 +215,69 @@ describe('kept states', () => {
     decideOnAll();
     await expect.poll(() => keptBytes(store)).toBe(0);
   });
+});
 
-  it('cost no second fold once a state has turned out not to be plain data', () => {
-    const store = filled();
+describe('the events that decisions fold', () => {
+  /** Returns a function that makes decisions without events, and gives the calls of `evolve` in each. */
+  function counting<S>(store: ReturnType<typeof filled>, initialState: () => S, next: (state: S) => S) {
     let calls = 0;
-    const by = { initialState: () => new URL('a:'), evolve: (url: URL) => (calls++, url), decide: () => [] };
-    store.transact((tx) => decideOn(tx, 's', by, 0));
-    calls = 0;
-    expect(store.transact((tx) => decideOn(tx, 's', by, 0)).result.state).toBeInstanceOf(URL);
-    expect(calls).toBe(100);
+    const by = { initialState, evolve: (state: S) => (calls++, next(state)), decide: () => [] };
+    return (length: number) =>
+      Array.from({ length }, () => {
+        calls = 0;
+        store.transact((tx) => decideOn(tx, 's', by, 0));
+        return calls;
+      });
+  }
+  const zero = () => 0;
+  const increment = (count: number) => count + 1;
+
+  it('are all at first, and none once a small state is kept', () => {
+    expect(counting(filled(), zero, increment)(5)).toEqual([100, 100, 200, 0, 0]);
+  });
+
+  it('are all of a short stream, which takes no memory', () => {
+    const store = createStore({ events });
+    store.transact((tx) => fill(tx, 63));
+    expect(counting(store, zero, increment)(4)).toEqual([63, 63, 63, 63]);
+    expect(keptBytes(store)).toBe(0);
+  });
+
+  it.each<[string, () => unknown, (state: never) => unknown]>([
+    ['a large Map', () => new Map(), (map: Map<number, object>) => map.set(map.size, {})],
+    ['a large record', () => ({}), (record: object) => ({ ...record, [Object.keys(record).length]: 1 })],
+    ['a large array', () => [], (list: number[]) => [...list, 1]],
+    ['not plain data', () => 0, () => new URL('a:')],
+  ])('are all, once, if the state is %s', (_, initialState, next) => {
+    expect(counting(filled(), initialState, next as (state: unknown) => unknown)(4)).toEqual([100, 100, 100, 100]);
+  });
+
+  it('are all until the stream has doubled, if the state was too large', () => {
+    const store = filled();
+    const decide = counting(store, () => 'x'.repeat(500), String);
+    expect(decide(3)).toEqual([100, 100, 100]);
+    store.transact((tx) => fill(tx, 99));
+    expect(decide(3)).toEqual([199, 199, 199]);
+    store.transact((tx) => fill(tx, 1));
+    expect(decide(3)).toEqual([200, 400, 0]);
+  });
+
+  it('are all, once, after a kept state has grown too large', () => {
+    const store = filled();
+    const grow = ({ count }: { count: number }) => ({ count: count + 1, text: 'x'.repeat(count < 100 ? 0 : 1000) });
+    const decide = counting(store, () => ({ count: 0 }), grow);
+    expect(decide(4).at(-1)).toBe(0);
+    store.transact((tx) => fill(tx, 1));
+    expect(decide(4)).toEqual([2, 101, 101, 101]);
+  });
+
+  it('are all, once, if the stream is truncated before each decision', () => {
+    const store = filled({ streamsAsState: true });
+    const decide = counting(store, zero, increment);
+    for (let start = 2; start < 7; start++) {
+      store.transact((tx) => tx.stream('s').truncate(start));
+      expect(decide(1)).toEqual([101 - start]);
+    }
   });
 });
 
@@ -234,6 +296,12 @@ describe('copyState', () => {
     ['too many bytes', 'x'.repeat(2000)],
   ])('refuses %s', (_, value) => {
     expect(copyState({ value }, undefined, 1000)).toBeUndefined();
+  });
+
+  it('stops at the limit within a collection', () => {
+    let reads = 0;
+    const list = Object.defineProperty(Array.from({ length: 100 }), 99, { get: () => reads++ });
+    expect([copyState(list, undefined, 1000), reads]).toEqual([undefined, 0]);
   });
 
   it.runIf(typeof process !== 'undefined')('refuses a Proxy', () => {
