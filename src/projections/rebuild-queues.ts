@@ -4,6 +4,7 @@
 // - While a projection is stale, the commands of one caller take turns. Other callers do not wait for them.
 // - A command that reads a stale table stores nothing, keeps its turn until the swap, and runs again.
 // - A command that has not run within its timeout fails with `ProjectionStale`, and never runs later.
+// - That timeout limits only the wait. An attempt that has begun ends with its own outcome.
 
 import { Cancellation, onAbort, type Abort } from '../platform/async/abort.js';
 import { deferred } from '../platform/async/promises.js';
@@ -32,7 +33,7 @@ interface WaitLimits {
 }
 
 /** Runs the handler of a command, inside its transaction. */
-type GuardHandler = <A>(handler: () => A) => A;
+export type GuardHandler = <A>(handler: () => A) => A;
 
 /** Runs a command on a store. Each attempt must call its handler through `guard`. */
 export type RunAfterRebuilds = <A>(

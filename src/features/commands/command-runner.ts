@@ -7,6 +7,7 @@ import { messageOf } from '../../platform/error-message.js';
 import { checkOptions, MemoirError } from '../../platform/errors.js';
 import { platform, startTimer } from '../../platform/platform.js';
 import type { ProjectionParts } from '../../projections/projections-feature.js';
+import type { GuardHandler } from '../../projections/rebuild-queues.js';
 import type { EventParts } from '../events/events-feature.js';
 import { oldEventsOf } from '../events/old-events.js';
 import type { CommandResult, CommandRunOptions } from './command-types.js';
@@ -32,7 +33,7 @@ interface RunnerStore extends CallStore {
   readonly sync: (() => Promise<void>) | undefined;
 }
 
-/** What has become of a call so far. */
+/** What has become of an attempt so far. */
 interface Progress {
   /** Aborts at the timeout, or with the caller's signal. The handler does not start afterwards. */
   readonly deadline: Cancellation;
@@ -63,14 +64,22 @@ export class CommandRunner {
     const { timeoutMs = TIMEOUT_MS, signal } = options;
     checkCallLimits(timeoutMs, signal);
 
-    const progress: Progress = { deadline: new Cancellation(), hasRun: false, hasSynced: false };
-    const abort = (): void => progress.deadline.abort();
-    const stops = [startTimer(timeoutMs, abort), onAbort(signal, abort)];
-    try {
-      return resultOf(await this.#afterRebuilds(this.#executionOf(name, call, bytes, progress), progress), progress);
-    } finally {
-      for (const stop of stops) stop();
-    }
+    // Each attempt has the whole timeout, so one that begins at the end of a wait still gets its outcome.
+    const attempt = async (guard?: GuardHandler): Promise<CommandResult<unknown>> => {
+      const deadline = new Cancellation();
+      const progress: Progress = { deadline, hasRun: false, hasSynced: false };
+      const own = this.#executionOf(name, call, bytes, progress);
+      const execution: Execution = guard === undefined ? own : { ...own, run: (tx) => guard(() => own.run(tx)) };
+      const abort = (): void => deadline.abort();
+      const stops = [startTimer(timeoutMs, abort), onAbort(signal, abort)];
+      try {
+        const executed = await unlessAborted(this.#execute(execution, deadline), deadline, () => endedEarly(progress));
+        return resultOf(executed, progress);
+      } finally {
+        for (const stop of stops) stop();
+      }
+    };
+    return await (this.#parts.afterRebuilds?.(NODE_USER.id, attempt, { signal, timeoutMs }) ?? attempt());
   }
 
   #callOf(name: string, input: unknown, id: unknown): IdCall | PlainCall {
@@ -108,23 +117,6 @@ export class CommandRunner {
       notStored: (cause) =>
         new MemoirError('RowInvalid', `its outcome cannot be stored: ${messageOf(cause)}`, { cause }),
     };
-  }
-
-  /** Runs a call again after the rebuild of a projection that it has needed. */
-  #afterRebuilds(execution: Execution, progress: Progress): Promise<Executed> {
-    const { afterRebuilds } = this.#parts;
-    const { deadline } = progress;
-    const attempt = (own: Execution): Promise<Executed> => {
-      progress.hasRun = false;
-      return unlessAborted(this.#execute(own, deadline), deadline, () => endedEarly(progress));
-    };
-    if (afterRebuilds === undefined) return attempt(execution);
-    const limits = { signal: deadline, timeoutMs: Infinity };
-    return afterRebuilds(
-      NODE_USER.id,
-      (guard) => attempt({ ...execution, run: (tx) => guard(() => execution.run(tx)) }),
-      limits,
-    );
   }
 
   /** Runs a call again whenever it has needed events that only a shared log has. */

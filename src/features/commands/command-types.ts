@@ -203,7 +203,7 @@ export interface CommandRunOptions {
    * plain data. Default: none.
    */
   readonly id?: string;
-  /** How long to wait for the outcome, in ms. Default: 10,000. */
+  /** How long to wait for the outcome, in ms. It starts again after a wait for a rebuild. Default: 10,000. */
   readonly timeoutMs?: number;
   /** Ends the wait. It does not undo a command that has run. */
   readonly signal?: Abort;

@@ -121,6 +121,20 @@ describe('a command that waits for a rebuild', () => {
     expect((await Promise.all(retries)).map(({ value }) => value)).toEqual([60, undefined, 62]);
   });
 
+  it('gets its outcome if its turn comes in the last moment of its timeout', async () => {
+    const { store, run } = await building(folder());
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const first = rejectionOf(run('total', null, { timeoutMs: 1000 }));
+    const second = Promise.allSettled([run('order', 1, { timeoutMs: 1001 })]);
+    await store.transact(() => undefined);
+    vi.advanceTimersByTime(1000);
+    expect(await first).toMatchObject({ code: 'ProjectionStale' });
+    vi.advanceTimersByTime(1);
+    vi.useRealTimers();
+    expect([await second, store.now().orders.size]).toMatchObject([[{ status: 'fulfilled' }], 31]);
+  });
+
   it('ends when its store closes', async () => {
     const { store, run } = await building(folder());
     const errors = Promise.all([run('total', null), run('order', 1)].map(rejectionOf));

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 
 import { commandOn, Rejection } from '../../../../../src/entries/commands.js';
@@ -88,6 +88,22 @@ describe('during an online rebuild, a node', () => {
     await follower().run('pay', ada(1));
     release();
     expect(await follower().run('total', 'ada', { id: 'a' })).toMatchObject({ value: 202 });
+  });
+
+  it('gives its outcome to a command whose turn comes in the last moment of its timeout', async () => {
+    const { follower } = await buildingCluster();
+    const node = follower();
+    const first = new AbortController();
+    const after = vi.spyOn(globalThis, 'setTimeout');
+    onTestFinished(() => after.mockRestore());
+    const waiting = rejectionOf(node.run('total', 'ada', { signal: first.signal }));
+    const paying = node.run('pay', ada(1), { timeoutMs: 54_321 });
+    const [timeOut] = after.mock.calls.find(([, ms]) => ms === 54_321)!;
+    await node.read(() => undefined);
+    first.abort();
+    await waiting;
+    timeOut();
+    await expect(paying).resolves.toHaveProperty('index');
   });
 
   it('ends a wait when it closes', async () => {
