@@ -70,6 +70,8 @@ export interface PastReads {
   checkHistory(table: string, range: OffsetRange, changes: readonly Omit<AnyRowChange, 'id'>[]): Promise<void>;
   /** @throws `ProjectionStale` if the changes of a table may be wrong. A store of 0.12 lacks it. */
   checkChanges?(table: string): void;
+  /** @throws `RebuildFailed` if the error is that of a stale table whose build has failed. A store of 0.12 lacks it. */
+  checkRebuild?(error: unknown): void;
   timeline(query: (view: never) => unknown, options: TimelineOptions): Observable<TimelinePoint<unknown>>;
 }
 

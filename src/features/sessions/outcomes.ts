@@ -42,6 +42,7 @@ export type ProblemReason =
   | 'IdReused'
   | 'CommandExpired'
   | 'ReadOnly'
+  | 'RebuildFailed'
   | 'NodeHalted'
   | 'NotWriter';
 

@@ -6,7 +6,7 @@ import type { Synced } from './client-types.js';
 import { LiveValue } from './live-value.js';
 import type { LocalStore } from './local/local-store.js';
 import { RelatedGroups } from './local/related-groups.js';
-import type { ServerState, Subscribed } from './local/server-state.js';
+import { continues, type ServerState, type Subscribed } from './local/server-state.js';
 import { splitQuery, type SplitQuery } from './local/split-query.js';
 
 interface Entry extends Subscribed {
@@ -130,16 +130,21 @@ export class Subscriptions {
     if (!isNewStore && state === this.#state && local.store.head === this.#head) return;
     if (state?.subscriptions !== this.#state?.subscriptions)
       this.#indexes = new Map(state?.subscriptions.map(({ key }, i) => [key, i]));
+    const mayKeep = continues(state, this.#state);
     this.#local = local;
     this.#state = state;
     this.#head = local.store.head;
     const lives = [...this.#entries.values()].flatMap(({ live }) => live ?? []);
     if (isNewStore) for (const live of lives) this.#follow(live);
     for (const live of lives) {
-      if (this.#entries.get(live.query.key)?.live !== live) continue;
+      const entry = this.#entries.get(live.query.key);
+      if (entry?.live !== live) continue;
       const last = live.results.value;
+      live.hasLoaded = mayKeep && (live.hasLoaded === true || !last.isLoading);
+      // A query that has failed, but not ended, waits for the build of a projection.
+      const isWaiting = askedFor(entry).some(({ key }) => state?.served[this.#indexes.get(key) ?? -1] === 'failed');
+      if (live.hasLoaded && isWaiting) continue;
       // An update that was on its way can drop the rows of a query that has just got a new subscriber.
-      live.hasLoaded = state !== undefined && (live.hasLoaded === true || !last.isLoading);
       const isDropped = live.hasLoaded && !this.#indexes.has(live.query.key) && !this.#groupsOf(live.query);
       const next = this.#resultOf(live.query, () => (isDropped ? last.value : live.value));
       const value = equalPlain(last.value, next.value) ? last.value : next.value;

@@ -52,6 +52,20 @@ export function untilConnected<R extends Synced<unknown>>(source: LiveSource<R>,
   return isConnecting ? { ...source, peek: () => mark(source.peek()), live } : source;
 }
 
+/** Makes a store's result loading, and without a value, while its projection is being built. */
+export function untilBuilt<R extends Synced<unknown>>(source: LiveSource<R>, whileLoading?: Partial<R>): LiveSource<R> {
+  function peek(): R {
+    try {
+      return source.peek();
+    } catch (error) {
+      // The live query waits for the swap, or else gets the error.
+      if (!(error instanceof MemoirError && error.code === 'ProjectionStale')) throw error;
+      return { ...whileLoading, value: undefined, isLoading: true } as R;
+    }
+  }
+  return { ...source, peek };
+}
+
 function onClient(client: Client<Tables, unknown>, query: Query): LiveSource {
   return {
     isSynced: true,

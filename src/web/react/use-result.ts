@@ -1,7 +1,7 @@
 import { useEffect, useMemo, useSyncExternalStore } from 'react';
 
 import type { Synced } from '../client/client-types.js';
-import { untilConnected, type LiveSource } from './live-source.js';
+import { untilBuilt, untilConnected, type LiveSource } from './live-source.js';
 import { ResultSnapshots } from './result-snapshots.js';
 import { rowReuser } from './reuse-rows.js';
 import { handOver, leaveToBrowser, suspendOn } from './suspended-queries.js';
@@ -12,7 +12,8 @@ export interface UseLiveOptions<A> {
   /**
    * Suspends the component until the query has loaded, unless there is an `initial` value. Default: false.
    *
-   * Offline, a query that is not cached stays suspended.
+   * Offline, a query that is not cached stays suspended. On a store, a query always suspends while its projection is
+   * being built.
    */
   readonly suspend?: boolean;
   /**
@@ -38,7 +39,7 @@ export function useResult<R extends Synced<unknown>>(
 ): R {
   useKeyCheck(from, key);
   const source = useMemo(
-    () => (initial === undefined ? createSource() : untilConnected(createSource(), from)),
+    () => untilBuilt(initial === undefined ? createSource() : untilConnected(createSource(), from), whileLoading),
     [from, key],
   );
   // Do not reuse rows for a function query: it may return anything, such as a cyclic graph, which copying would break.
@@ -56,12 +57,13 @@ export function useResult<R extends Synced<unknown>>(
   // Effects run in order, so the component has subscribed by now.
   useEffect(() => handOver(from, key), [from, key]);
 
-  if (!result.isLoading || snapshots.hasLoaded) {
+  if (!result.isLoading || (source.isSynced && snapshots.hasLoaded)) {
     if (suspend) retryCheckOf(from)?.rendered(key);
     return result;
   }
   if (initial !== undefined) return { ...result, value: initial };
-  if (!suspend) return result;
+  // A store has no value to show while it is loading.
+  if (!suspend && source.isSynced) return result;
   if (source.isIdle()) throw leaveToBrowser();
   const thrown = suspendOn(from, key, createSource);
   retryCheckOf(from)?.suspended(key, thrown);

@@ -70,6 +70,12 @@ export function changesStore(state: Named | undefined, before: Named | undefined
   return state?.store !== undefined && before?.store !== undefined && state.store !== before.store;
 }
 
+/** True if results of the earlier state may still be shown: no erasure, restore or change of store lies between. */
+export function continues(state: ServerState | undefined, before: ServerState | undefined): boolean {
+  if (state === undefined || before === undefined || changesStore(state, before)) return false;
+  return state.position.lineage === before.position.lineage && state.lastErasure === before.lastErasure;
+}
+
 /** True if a position is the other one, or a later one of its lineage. */
 export function hasReached(position: Position, other: Position): boolean {
   return position.lineage === other.lineage && position.offset >= other.offset;

@@ -23,7 +23,7 @@ import { SyncStream, type Update } from './sync-stream.js';
 import { isUnreadable, noStoreOf, rowsDoNotFit, serverIsBehind, ServerError } from './transport.js';
 
 /** The pauses between requests for a query whose projection is being rebuilt. */
-const STALE_BACKOFF: Backoff = { firstMs: 250, maxMs: 5000, jitter: 'equal' };
+const STALE_BACKOFF: Backoff = { firstMs: 250, maxMs: 2000, jitter: 'equal' };
 
 export interface ReceiverParts {
   readonly url: string | URL;
@@ -234,12 +234,12 @@ export class Receiver {
     if (stream === this.#stream) onChange((this.#isOnline = true));
   }
 
-  /** Ends the refused queries. Those of a stale projection keep loading, and are asked for again. */
+  /** Ends the refused queries. Those that wait for the build of a projection are asked for again. */
   #handleFailures({ failures, state }: Update): void {
     let isStale = false;
     for (const [key, problem] of failures) {
       this.#keys?.delete(key);
-      if (problem.code === 'ProjectionStale') isStale = true;
+      if (problem.code === 'ProjectionStale' && problem.reason !== 'RebuildFailed') isStale = true;
       else this.#parts.subscriptions.fail(key, new ServerError(problem));
     }
     if (isStale && this.#stream !== undefined) this.#pollAfter(backoffMs(STALE_BACKOFF, this.#staleAnswers++));

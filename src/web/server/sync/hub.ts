@@ -12,6 +12,7 @@
 
 import { equalPlain, SESSIONS, startTimer, type Steps } from '../../../core/facade.js';
 import type { Condition } from '../../../query/facade.js';
+import { internalsOf, PAST } from '../../../store/facade.js';
 import type { Problem } from '../../protocol/problem.js';
 import type { SyncReplaces, SyncStart } from '../../protocol/sync.js';
 import { heartbeatMs } from '../heartbeat.js';
@@ -76,6 +77,11 @@ export class Hub implements FeedListener {
   readonly report = (error: unknown): Problem => {
     const problem = problemOf(error);
     if (problem.status === 500) this.#parts.onError(error);
+    try {
+      internalsOf(this.#parts.store)[PAST]?.().checkRebuild?.(error);
+    } catch {
+      return { ...problem, reason: 'RebuildFailed', detail: 'the query needs a projection whose build has failed' };
+    }
     return problem;
   };
 
