@@ -140,7 +140,7 @@ describe('during an online build, the live query of an open client', () => {
 });
 
 describe.each([
-  ['useLive', useLive as typeof useGrowingList],
+  ['useLive', useLive as unknown as typeof useGrowingList],
   ['useGrowingList', useGrowingList],
 ])('during an online build, %s on a store', (_, useRows) => {
   async function page(options = {}) {

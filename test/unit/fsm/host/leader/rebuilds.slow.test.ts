@@ -49,12 +49,12 @@ const totalOrZero = commandOn(totals().tables)(z.string(), (tx, id) => {
 });
 
 /** A cluster whose leader has stopped halfway through version 2 of the totals, which will be 200. */
-async function buildingCluster() {
+async function buildingCluster(more = {}) {
   const test = await paidCluster();
   for (let i = 0; i < 30; i++) await test.leader().run('pay', ada(1));
   const { onFold, reached, release } = holdBuild();
   const tables = { ...ledger.tables, ...sessionTables() };
-  const commands = { ...ledger.commands, totalOrZero };
+  const commands = { ...ledger.commands, totalOrZero, ...more };
   await test.deploy({ rebuild, tables, commands, projections: [totals(2, onFold)] });
   await reached;
   return { ...test, release };
@@ -91,19 +91,18 @@ describe('during an online rebuild, a node', () => {
   });
 
   it('gives its outcome to a command whose turn comes in the last moment of its timeout', async () => {
-    const { follower } = await buildingCluster();
-    const node = follower();
-    const first = new AbortController();
-    const after = vi.spyOn(globalThis, 'setTimeout');
-    onTestFinished(() => after.mockRestore());
-    const waiting = rejectionOf(node.run('total', 'ada', { signal: first.signal }));
-    const paying = node.run('pay', ada(1), { timeoutMs: 54_321 });
-    const [timeOut] = after.mock.calls.find(([, ms]) => ms === 54_321)!;
-    await node.read(() => undefined);
-    first.abort();
+    const timers = vi.spyOn(globalThis, 'setTimeout');
+    onTestFinished(() => timers.mockRestore());
+    const timeoutMs = 54_321;
+    const late = commandOn(ledger.tables)(z.null(), () => {
+      const [endTimeout] = timers.mock.calls.find(([, ms]) => ms === timeoutMs)!;
+      endTimeout();
+      return 'done';
+    });
+    const node = (await buildingCluster({ late })).follower();
+    const waiting = rejectionOf(node.run('total', 'ada', { timeoutMs: 500 }));
+    expect(await node.run('late' as 'total', null as never, { timeoutMs })).toMatchObject({ value: 'done' });
     await waiting;
-    timeOut();
-    await expect(paying).resolves.toHaveProperty('index');
   });
 
   it('ends a wait when it closes', async () => {
