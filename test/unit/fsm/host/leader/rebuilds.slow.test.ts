@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 
 import { commandOn, Rejection } from '../../../../../src/entries/commands.js';
@@ -49,12 +49,12 @@ const totalOrZero = commandOn(totals().tables)(z.string(), (tx, id) => {
 });
 
 /** A cluster whose leader has stopped halfway through version 2 of the totals, which will be 200. */
-async function buildingCluster() {
+async function buildingCluster(more = {}) {
   const test = await paidCluster();
   for (let i = 0; i < 30; i++) await test.leader().run('pay', ada(1));
   const { onFold, reached, release } = holdBuild();
   const tables = { ...ledger.tables, ...sessionTables() };
-  const commands = { ...ledger.commands, totalOrZero };
+  const commands = { ...ledger.commands, totalOrZero, ...more };
   await test.deploy({ rebuild, tables, commands, projections: [totals(2, onFold)] });
   await reached;
   return { ...test, release };
@@ -88,6 +88,21 @@ describe('during an online rebuild, a node', () => {
     await follower().run('pay', ada(1));
     release();
     expect(await follower().run('total', 'ada', { id: 'a' })).toMatchObject({ value: 202 });
+  });
+
+  it('gives its outcome to a command whose turn comes in the last moment of its timeout', async () => {
+    const timers = vi.spyOn(globalThis, 'setTimeout');
+    onTestFinished(() => timers.mockRestore());
+    const timeoutMs = 54_321;
+    const late = commandOn(ledger.tables)(z.null(), () => {
+      const [endTimeout] = timers.mock.calls.find(([, ms]) => ms === timeoutMs)!;
+      endTimeout();
+      return 'done';
+    });
+    const node = (await buildingCluster({ late })).follower();
+    const waiting = rejectionOf(node.run('total', 'ada', { timeoutMs: 500 }));
+    expect(await node.run('late' as 'total', null as never, { timeoutMs })).toMatchObject({ value: 'done' });
+    await waiting;
   });
 
   it('ends a wait when it closes', async () => {
