@@ -1,7 +1,7 @@
 // Keeps a machine without a release from applying entries under other definitions than its peers. Whether an entry is
 // skipped depends only on the log. A machine that cannot give an entry the same outcome as its peers halts.
 
-import { MemoirError } from '../core/facade.js';
+import { MemoirError, show } from '../core/facade.js';
 import {
   conflictsBetween,
   type MachineDefinitions,
@@ -12,16 +12,20 @@ import type { DecodedCommand } from './command-coder.js';
 import { decodeCommand } from './command-encoding.js';
 import type { CommandGuard } from './command-guard.js';
 import type { Invalid } from './invalid-entry.js';
-import { DEFINITIONS, type DefinitionsInput } from './setup.js';
+import { CHECK_BACKUP, DEFINITIONS, type DefinitionsInput, type State } from './setup.js';
 import type { Entry } from './types.js';
 
 const ADVICE =
   'Restart it with the definitions of its peers. To change definitions, restore a snapshot, and propose the entry of ' +
   'setupEntries({ redefine: true })';
+const RESTART = 'Take its snapshot, restart it with the new program, and restore the snapshot';
+const COPY = 'Restart it with the program of the proposer, and restore a snapshot of that machine';
 
 type Decoded = DecodedCommand | Invalid;
 
 export class DefinitionGate {
+  /** The index of the snapshot that the machine has last restored. */
+  restoredIndex: number | undefined;
   readonly #setup: MachineSetup;
   readonly #definitions: RecordedDefinitions;
   readonly #guard: CommandGuard;
@@ -36,10 +40,11 @@ export class DefinitionGate {
   }
 
   /** The input of the setup entry; undefined if the log needs none. @param after set to replace the record */
-  unrecorded(after: number | undefined): DefinitionsInput | undefined {
+  unrecorded(after: State | undefined): DefinitionsInput | undefined {
     const { own, current } = this.#definitions;
-    const isMissing = [...current.unshared].some((name) => after !== undefined || name in own);
-    return current.recorded === undefined || isMissing ? { digests: own, after } : undefined;
+    if (current.recorded === undefined) return { digests: own, after: undefined };
+    const isDue = after !== undefined || [...current.unshared].some((name) => name in own);
+    return isDue ? { digests: own, after } : undefined;
   }
 
   get differs(): boolean {
@@ -57,6 +62,8 @@ export class DefinitionGate {
   /** Returns the command of an entry, or why it cannot run. @param applied the index of the entry before it */
   admit({ index, data }: Entry, command: Decoded, applied: number): Decoded {
     const { recorded, conflicts, unshared } = this.#definitions.current;
+    const missing = this.missingBackup(index, command, applied);
+    if (missing !== undefined) return { problem: missing.message, halt: missing };
     if ('name' in command && command.name === DEFINITIONS) return this.#admitSetup(index, command, applied);
     if (conflicts.length > 0) return halt(index, conflicts);
     if (recorded === undefined || ('name' in command && unshared.size === 0)) return command;
@@ -73,18 +80,39 @@ export class DefinitionGate {
     return skip(`the log has not recorded the command ${input}. Propose the setupEntries() of a machine that has it`);
   }
 
+  /** The error that halts the machine, if the entry says that its log begins with a backup that the machine lacks. */
+  missingBackup(index: number, command: Decoded, applied: number): MemoirError | undefined {
+    if (!('name' in command) || command.name !== CHECK_BACKUP) return undefined;
+    const backup = command.value as State;
+    // The entry may be in the log twice, or be applied again.
+    if (backup.lineage === this.#setup.state.lineage && (applied > 0 || this.#isAt(backup))) return undefined;
+    const message =
+      `entry ${index}: the log continues a backup with the lineage ${show(backup.lineage)} and the offset ` +
+      `${backup.offset}, and this machine has another state. It has halted: restore a snapshot of the new cluster, ` +
+      'or load the same backup as its peers with restoreBackup';
+    return new MemoirError('EntryInvalid', message, { offset: index });
+  }
+
+  #isAt({ offset, hash }: State): boolean {
+    const own = this.#setup.state;
+    return own.offset === offset && (own.hash === undefined || hash === undefined || own.hash === hash);
+  }
+
   #admitSetup(index: number, command: DecodedCommand, applied: number): Decoded {
     const { digests, after } = command.value as DefinitionsInput;
     const { recorded, conflicts } = this.#definitions.current;
     const refused = recorded === undefined || after !== undefined ? [] : conflictsBetween(recorded, digests);
     let problem = refused.length > 0 ? `its proposer has other definitions: ${refused.join(', ')}` : undefined;
-    if (after !== undefined && after !== applied) problem = `it must follow entry ${after}, but follows ${applied}`;
+    if (after && after.index !== applied) problem = `it must follow entry ${after.index}, but follows ${applied}`;
     if (!this.#setup.rules!.hasSwitched) problem = 'the log has older rules. Propose setupEntries({ upgrade: true })';
     if (problem !== undefined) return conflicts.length > 0 ? halt(index, conflicts) : skip(problem);
     const next = after === undefined ? { ...recorded, ...digests } : digests;
     const removed = Object.keys(recorded ?? {}).filter((name) => !(name in next));
     const own = this.#definitions.conflictsWith(next, removed);
-    return own.length > 0 ? halt(index, own) : command;
+    if (own.length > 0) return halt(index, own);
+    if (after === undefined) return command;
+    if (this.restoredIndex !== applied) return halt(index, ['the entry replaces them, which needs a restore'], RESTART);
+    return this.#isAt(after) ? command : halt(index, ['its converted state differs from that of the proposer'], COPY);
   }
 
   /** Makes a command that all machines have halt this one, if an unrecorded table or index changes its outcome. */
@@ -110,8 +138,8 @@ function skip(problem: string): Invalid {
   return { problem, isHarmless: true };
 }
 
-function halt(index: number, reasons: readonly string[]): Invalid {
-  const problem = `entry ${index}: ${problemOf(reasons)}. The machine has halted. ${ADVICE}`;
+function halt(index: number, reasons: readonly string[], advice = ADVICE): Invalid {
+  const problem = `entry ${index}: ${problemOf(reasons)}. The machine has halted. ${advice}`;
   const fields = { reason: 'DefinitionsDiffer', reasons, offset: index } as const;
   return { problem, halt: new MemoirError('EntryInvalid', problem, fields) };
 }

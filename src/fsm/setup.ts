@@ -7,8 +7,16 @@ import { type Firing } from '../store/facade.js';
 
 const Settings = t.strict({ streams: t.readonlyArray(t.string), limits: t.record(t.string, t.Int) });
 
-/** With `after`, the digests replace the recorded ones, if the entry directly follows that index. */
-const Definitions = t.strict({ digests: t.record(t.string, t.number), after: t.union([t.number, t.undefined]) });
+/** The state of the proposer, which an entry must directly follow. */
+const State = t.strict({
+  index: t.number,
+  lineage: t.string,
+  offset: t.number,
+  hash: t.union([t.string, t.undefined]),
+});
+
+/** With `after`, the digests replace the recorded ones. */
+const Definitions = t.strict({ digests: t.record(t.string, t.number), after: t.union([State, t.undefined]) });
 
 const StoredEvent = t.strict({
   position: t.Int,
@@ -35,6 +43,7 @@ const FiringCodec = t.strict({
 });
 
 type Settings = t.TypeOf<typeof Settings>;
+export type State = t.TypeOf<typeof State>;
 export type DefinitionsInput = t.TypeOf<typeof Definitions>;
 type Portion = t.TypeOf<typeof Portion>;
 
@@ -68,7 +77,8 @@ export function setupCommands(setup: MachineSetup): Readonly<Record<string, Comm
     ),
     [OLDER_EVENTS]: command<Portion>(Portion, (tx, { streams }) => setup.addOlderEvents(tx, streams)),
     [FIRE_TIMER]: command<Firing>(FiringCodec, (tx, firing, entry) => setup.timers.fire(tx, firing, entry)),
-    [CHECK_BACKUP]: command<string>(t.string, (_, lineage) => setup.checkBackup(lineage)),
+    // `DefinitionGate` checks its input.
+    [CHECK_BACKUP]: command<State>(State, () => {}),
     // `RuleSwitch` acts on its name.
     [SWITCH_RULES]: command<null>(t.null, () => {}),
   };

@@ -87,8 +87,8 @@ export interface SetupOptions {
   readonly upgrade?: boolean;
   /**
    * Replaces the recorded definitions by this machine's. Restore a snapshot of the newest entry first: the entry is
-   * skipped unless it directly follows `appliedIndex`. Machines with the former definitions halt at it, and continue
-   * from their snapshots with the new ones. Default: false.
+   * skipped unless it directly follows `appliedIndex`. Every machine halts at it, even with equal definitions, unless
+   * it has just restored a snapshot of that index, and has the same state as this one. Default: false.
    */
   readonly redefine?: boolean;
 }
@@ -205,7 +205,7 @@ export interface Fsm<S extends Tables, C extends Commands<S, E>, E extends Event
    * Before the switch of `SetupOptions.upgrade`, any lineage is accepted, and tables are dropped like fields.
    * @throws (rejects) `Damaged`; `FormatUnknown`, also if the snapshot is not one of a state machine;
    *   `LineageChanged`; `SchemaIncompatible`; `ProjectionStale` if such a projection is built from the log instead of
-   *   from rows; `OptionInvalid` during another restore
+   *   from rows; `ImpureFold` for an impure migration step; `OptionInvalid` during another restore
    */
   restore(source: Uint8Array | AsyncIterable<Uint8Array>): Promise<void>;
   /**

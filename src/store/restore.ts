@@ -19,6 +19,7 @@ import { FOREIGN_ERASURE } from '../features/erasure/targets/erasure-plan.js';
 import { refuseUndoneErasure } from '../features/erasure/restored-values.js';
 import { checkLoadedRows } from '../features/schema-changes/check-rows.js';
 import { prepareBareRestore } from '../features/state-machines/bare-restore.js';
+import { STRICT_STEPS } from '../features/state-machines/purity-watch.js';
 import { missingUpgrades, refuseMissingUpgrades } from '../features/upgrades/pending-upgrades.js';
 import { rebuildOutdated } from '../projections/building/offline-build.js';
 import type { FullParts } from './full-parts.js';
@@ -171,11 +172,12 @@ function createLoadTarget(
   { engine: present, settings }: FullParts,
   options: RestoreOptions,
 ): { readonly engine: Engine; readonly loadOptions: SlicedLoadOptions } {
-  const { filterRows, stateHash } = settings;
+  const { filterRows, stateHash, machine } = settings;
   const { version } = present;
   const definitions = definitionsOf(present);
   const releases = settings.releases?.fork();
-  const current = currentSchema({ ...settings, definitions, releases });
+  const isStrict = machine?.bare !== undefined && machine.isStrict?.() === true;
+  const current = currentSchema({ ...settings, definitions, releases, ...(isStrict && { purityWatch: STRICT_STEPS }) });
   const beforeRows = (schema: StoreSchema): void => releases?.startInPlaceOf(settings.releases!, schema);
   const loadOptions = {
     guards: settings.rules,

@@ -22,15 +22,17 @@ export interface JsonNode {
   readonly minItems?: number;
 }
 
+type Side = 'input' | 'output';
+
 /** Standard JSON Schema: https://standardschema.dev/json-schema. */
 interface Converter {
-  readonly jsonSchema?: { readonly output: (options: object) => JsonNode };
+  readonly jsonSchema?: Readonly<Record<Side, (options: object) => JsonNode>>;
 }
 
-/** The JSON Schema of a schema's output; one without keywords if the library has none, or cannot express it. */
-export function jsonSchemaOf(schema: StandardSchema, libraryOptions: object | undefined): JsonNode {
+/** The JSON Schema of a schema; one without keywords if the library has none, or cannot express it. */
+export function jsonSchemaOf(schema: StandardSchema, libraryOptions?: object, side: Side = 'output'): JsonNode {
   try {
-    return (schema['~standard'] as Converter).jsonSchema?.output({ target: 'draft-2020-12', libraryOptions }) ?? {};
+    return (schema['~standard'] as Converter).jsonSchema?.[side]({ target: 'draft-2020-12', libraryOptions }) ?? {};
   } catch {
     return {};
   }

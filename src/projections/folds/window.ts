@@ -107,7 +107,7 @@ export function window<
   };
   return readyMadeProjection(
     { name, version, keepRows, events: of, tables, indexes: {}, on: { [type]: fold } },
-    { ...measureParameters(measures, fields, { every }), details: keep },
+    { ...measureParameters(measures, fields, { every }), details: keep, constants: keep },
   );
 }
 

@@ -2,23 +2,27 @@ import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 
 import { avro } from '../../../src/entries/avro.js';
-import { commandOn } from '../../../src/entries/commands.js';
-import { createFsm, type Entry, type SetupOptions } from '../../../src/entries/fsm.js';
-import { projection, table, type Tables } from '../../../src/entries/index.js';
+import { projection, table } from '../../../src/entries/index.js';
 import type { AnyFsm } from '../../../src/tools/testing/fsm-checks.js';
 import { errorOf } from '../../support/assertions/thrown-errors.js';
 import { allowWarnings } from '../../support/assertions/warnings.js';
+import {
+  add,
+  command,
+  Job,
+  jobs,
+  jobsWith,
+  Log,
+  machine,
+  Note,
+  notes,
+  started,
+  type Changes,
+} from '../../support/state-machines/job-log.js';
 import { restoredFrom } from '../../support/state-machines/paying-machine.js';
 
 allowWarnings('SnapshotPartDropped');
 
-const Job = z.object({ id: z.string(), kind: z.string(), owner: z.string().optional() });
-const Note = z.object({ id: z.string() });
-const jobsWith = (options = {}, row: z.ZodObject = Job) => table(row as typeof Job, { primaryKey: 'id', ...options });
-const jobs = jobsWith();
-const notes = table(Note, { primaryKey: 'id' });
-const command = commandOn({ jobs, notes });
-const add = command(Job, (tx, job) => void tx.jobs.insert(job));
 const note = command(Note, (tx, row) => void tx.notes.insert(row));
 const addV2 = command(
   Job.extend({ rank: z.number() }),
@@ -37,71 +41,6 @@ const kinds = (version: number) =>
     tables: { kinds: notes },
     on: { changes: { jobs: (tx, { key }) => void tx.kinds.put({ id: `${key} ${version}` }) } },
   });
-
-interface Changes {
-  readonly tables?: Tables;
-  readonly commands?: object;
-  readonly [option: string]: unknown;
-}
-
-const machine = ({ tables, commands, ...options }: Changes = {}) =>
-  createFsm({
-    tables: { jobs, ...tables },
-    commands: { add, ...commands },
-    events: { Seen: Note },
-    lineage: 'jobs',
-    ...options,
-  } as never) as unknown as AnyFsm;
-
-/** A replicated log. */
-class Log {
-  readonly entries: Entry[] = [];
-
-  append(data: Uint8Array): void {
-    this.entries.push({ index: 2 * this.entries.length + 1, term: 1, data });
-  }
-
-  /** Returns the answer to the last entry. */
-  catchUp(fsm: AnyFsm) {
-    return fsm.applyBatch(this.entries).at(-1);
-  }
-
-  /** Returns the statuses of the setup entries. */
-  lead(leader: AnyFsm, options?: SetupOptions): string[] {
-    this.catchUp(leader);
-    return Array.from(leader.setupEntries(options), (data) => (this.append(data), this.catchUp(leader)!.status));
-  }
-
-  run(leader: AnyFsm, name: string, input: unknown) {
-    this.append(leader.encode(name, input as never));
-    return this.catchUp(leader)!;
-  }
-
-  add(leader: AnyFsm) {
-    return this.run(leader, 'add', { id: `j${this.entries.length}`, kind: `k${this.entries.length}`, owner: 'ada' });
-  }
-
-  expectAgreement(...machines: AnyFsm[]): void {
-    for (const fsm of machines) this.catchUp(fsm);
-    expect(new Set(machines.map((fsm) => `${fsm.appliedIndex} ${fsm.stateHash()}`)).size).toBe(1);
-  }
-
-  /** Expects that a machine halts at its next entry, and changes nothing. */
-  expectHalt(fsm: AnyFsm, text: string): void {
-    const before = [fsm.appliedIndex, fsm.store.head, fsm.stateHash()];
-    const expected = { code: 'EntryInvalid', reason: 'DefinitionsDiffer', message: expect.stringContaining(text) };
-    for (const _ of [1, 2]) expect(errorOf(() => this.catchUp(fsm))).toMatchObject(expected);
-    expect([fsm.appliedIndex, fsm.store.head, fsm.stateHash()]).toEqual(before);
-  }
-}
-
-function started(options: Changes = {}) {
-  const log = new Log();
-  const leader = machine(options);
-  log.lead(leader);
-  log.add(leader);
-  return { log, leader };
-}
 
 const references = { job: { fields: ['id'], to: () => jobs } };
 const CHANGES: readonly (readonly [string, string, Changes])[] = [
@@ -164,7 +103,7 @@ describe.each(CHANGES)('a machine that differs in %s', (_, text, change) => {
     const next = await restoredFrom(leader, machine(change));
     expect(log.lead(next, { redefine: true })[0]).toBe('accepted');
     log.add(next);
-    expect([log.lead(next), log.lead(next, { redefine: true })]).toEqual([[], []]);
+    expect(log.lead(next)).toEqual([]);
 
     log.expectHalt(early, text);
     const lagging = machine();

@@ -131,6 +131,36 @@ describe.each([{ mode: 'development' }, { mode: 'production', codec: avro, idWin
       }
     });
 
+    it.each([true, false])('halts a machine with a later backup, or its old state (hash: %s)', async (stateHash) => {
+      const create = () => machine({ ...options, stateHash });
+      const old = filled(options);
+      const backup = await bytesOf(old);
+      const [data] = (await loaded(backup, create())).setupEntries();
+      put(old, 4, 'later');
+      const restarted = create();
+      await restarted.restore(backup);
+      for (const fsm of [await loaded(await bytesOf(old), create()), restarted, old]) {
+        const expected = { code: 'EntryInvalid', message: expect.stringContaining('and the offset 3') };
+        expect(errorOf(() => fsm.apply({ index: 1, term: 1, data: data! }))).toMatchObject(expected);
+        expect(errorOf(() => put(fsm, 9, 'next'))).toMatchObject(expected);
+      }
+    });
+
+    it('halts a machine with other rows at the same offset', async () => {
+      const other = machine(options);
+      for (const index of [1, 2, 3]) put(other, index, `other${index}`);
+      const [data] = (await loaded(await bytesOf(filled(options)))).setupEntries();
+      const fsm = await loaded(await bytesOf(other));
+      expect(() => fsm.apply({ index: 1, term: 1, data: data! })).toThrow(withCode('EntryInvalid'));
+    });
+
+    it('has a check that may be proposed twice, and applied again', async () => {
+      const fsm = await loaded(await bytesOf(filled(options)));
+      const [data] = fsm.setupEntries();
+      const statuses = [1, 2, 1].map((index) => fsm.apply({ index, term: 1, data: data! }).status);
+      expect(statuses).toEqual(['accepted', 'accepted', 'repeated']);
+    });
+
     it('of another cluster needs the new lineage in the program', async () => {
       const backup = await bytesOf(filled({ ...options, lineage: 'staging' }));
       await expect(loaded(backup)).rejects.toThrow(withCode('LineageChanged'));
