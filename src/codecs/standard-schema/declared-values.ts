@@ -48,7 +48,7 @@ function partsOf(node: Node): readonly (readonly [string, unknown])[] {
 
 function constantsOf(node: Node): readonly (readonly [string, string | undefined])[] {
   // The type names an action of Valibot, or says that an object refuses other fields.
-  const isRule = /^(validation|transformation) |never|strict/.test(`${node['kind']} ${node['type']}`);
+  const isRule = /validation|transformation/.test(String(node['kind'])) || /never|strict/.test(String(node['type']));
   return [...CONSTANTS, ...(isRule ? ['type'] : [])].filter((key) => key in node).map((key) => [key, read(node, key)]);
 }
 
