@@ -119,7 +119,7 @@ describe('the simulation', () => {
     ['retries without an id', { retries: 'without an id' }, 3, /^seed \d+: no order explains/],
     ['an adapter that ignores a halt', { create: withIgnoredHalts }, 1, /without applying entry .*seed/],
     ['machines with different lineages', { create: withOwnLineages() }, 3, /does not descend .*seed/],
-    ['a machine that lacks the backup', { initialize: exceptOnN2 }, 1, /n2 answered entry .*seed/],
+    ['a machine that lacks the backup', { initialize: exceptOnN2 }, 1, /the log continues a backup .*seed/],
     ['machines with other definitions', { create: withOtherDefinitions() }, 1, /other definitions .* event Added/],
     ['nodes that forget their votes', { broken: 'forgets its vote' }, 30, /are both leaders in term .*seed/],
     ['leaders that commit alone', { broken: 'commits alone' }, 5, /a different entry .*seed/],
