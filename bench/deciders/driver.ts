@@ -7,21 +7,19 @@ import { emmettPeer, memoirPeer } from './peers.js';
 
 /** The events that are appended together. */
 const CHUNK = 500;
-/** The commands after which memoir has kept a stream's state. */
-const FIRST_COMMANDS = 3;
 const PAID: Paid = { type: 'Paid', data: { cents: 1 } };
 
 let streams = 0;
 
-/** Fills a new stream, and runs its first commands. */
+/** Fills a new stream, and runs its first command. */
 async function newStream(peer: Peer, length: number): Promise<string> {
   const stream = `account-${++streams}`;
-  for (let left = length - FIRST_COMMANDS; left > 0; left -= CHUNK)
+  for (let left = length - 1; left > 0; left -= CHUNK)
     await peer.append(
       stream,
       Array.from({ length: Math.min(CHUNK, left) }, () => PAID),
     );
-  for (let i = 0; i < FIRST_COMMANDS; i++) await peer.pay(stream, 1);
+  await peer.pay(stream, 1);
   return stream;
 }
 

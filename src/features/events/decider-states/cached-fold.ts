@@ -16,8 +16,8 @@ import { copyState, type StateCopy } from './state-copy.js';
 /** The estimated memory of an entry, without its state, in bytes. */
 const ENTRY_BYTES = 200;
 
-/** A decider's use of a stream. Its state is measured at `measureAt` events; undefined means that states are kept. */
-type Use = Entry & { measureAt: number | undefined };
+/** Marks a stream whose state could not be kept, until it has `retryAt` events. */
+type Unkept = Entry & { readonly retryAt: number };
 
 /** The state of a stream up to a position. No program has a reference to it. */
 interface KeptState extends Entry {
@@ -73,24 +73,16 @@ export class CachedFolds {
     this.#offset = offset;
   }
 
-  /**
-   * The first use of a stream is only noted, and the second measures the state. If it is small for the number of
-   * events, it is kept from the third use on. Otherwise it is measured again when the stream has doubled.
-   */
+  /** A state is kept while it is small for the number of events. A larger one is tried again when that has doubled. */
   stateOf(source: FoldedStream, by: Evolver): unknown {
     const { stream, start } = source;
     const length = stream.head - start + 1;
     const bytesMax = this.#cache.stateBytesMax(length);
-    if (bytesMax === 0 || this.#cache.parts.retained.isErasing) return foldEvents(stream, by, by.initialState());
+    const id = bytesMax === 0 || this.#cache.parts.retained.isErasing ? undefined : this.#cache.idOf(by);
     // A truncated stream counts as a new one.
-    const name = `${this.#cache.idOf(by)} ${start} ${stream.name}`;
-    const use = this.#cache.get(name) as Use | undefined;
-    if (use === undefined || use.measureAt !== undefined) {
-      const state = foldEvents(stream, by, by.initialState());
-      if (use === undefined) this.#cache.set(name, { bytes: ENTRY_BYTES + name.length, measureAt: 0 } as Use);
-      else if (length >= use.measureAt!) use.measureAt = copyState(state, undefined, bytesMax) ? undefined : 2 * length;
-      return state;
-    }
+    const name = `${id} ${start} ${stream.name}`;
+    if (id === undefined || length < ((this.#cache.get(name) as Unkept | undefined)?.retryAt ?? 0))
+      return foldEvents(stream, by, by.initialState());
     let base: KeptState | undefined;
     let copy: StateCopy | undefined;
     for (const { lastOffset, states, prefix } of this.#levels()) {
@@ -104,7 +96,7 @@ export class CachedFolds {
       advance(kept, by, events, lastOffset);
       copy = copyState(kept.state, kept.twin, bytesMax);
       if (copy === undefined) {
-        use.measureAt = 2 * length;
+        this.#cache.set(name, { bytes: ENTRY_BYTES + name.length, retryAt: 2 * length } as Unkept);
         return foldEvents(stream, by, kept.state, kept.position + 1);
       }
       kept.bytes = ENTRY_BYTES + key.length + 2 * copy.bytes;

@@ -25,6 +25,8 @@ interface CacheParts {
 const EVENTS_MIN = 64;
 /** Copying this many bytes of a state takes about a tenth as long as reading an event. */
 const BYTES_PER_EVENT = 4;
+/** A program may create its decider for each call. After this many, states are kept from a decider's second call on. */
+const NEW_DECIDERS_MAX = 100;
 /** The number of deciders that are remembered for one `evolve`. */
 const VARIANTS_MAX = 16;
 /** The heap is checked whenever the cache has grown by this many bytes. */
@@ -65,8 +67,11 @@ export class StateCache {
     return () => stamp.isValid && settings.releases?.version === version;
   }
 
-  /** Deciders have the same id if only `decide` differs. Their other fields count, since `evolve` may read `this`. */
-  idOf(by: Evolver): number {
+  /**
+   * Deciders have the same id if only `decide` differs. Their other fields count, since `evolve` may read `this`.
+   * Undefined if the decider's states should not be kept yet.
+   */
+  idOf(by: Evolver): number | undefined {
     const parts: unknown[] = [by.evolve, by.initialState];
     for (const [name, value] of Object.entries(by)) if (name !== 'decide') parts.push(name, value);
     const variants = getOrInsert(this.#deciders, isPlainObject(by) ? by.evolve : by, () => []);
@@ -76,7 +81,7 @@ export class StateCache {
     if (known !== undefined) return known.id;
     const id = ++this.#deciderCount;
     if (variants.unshift({ id, parts }) > VARIANTS_MAX) variants.pop();
-    return id;
+    return id <= NEW_DECIDERS_MAX ? id : undefined;
   }
 
   get(key: string): Entry | undefined {

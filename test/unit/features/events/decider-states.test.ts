@@ -38,7 +38,6 @@ function filled(options = {}) {
   return store;
 }
 
-/** The last of these uses of a stream keeps its state. */
 function thrice(use: () => unknown): void {
   for (let i = 0; i < 3; i++) use();
 }
@@ -178,6 +177,17 @@ describe('deciders with a parameter', () => {
     expect(sums([...objects, new Scaled(3), new Scaled(4)])).toEqual([100, 200, 300, 400]);
   });
 
+  it('stop filling the memory if they are created for each call', () => {
+    const store = filled();
+    const decideOften = () => {
+      for (let i = 0; i < 150; i++) store.transact((tx) => decideOn(tx, 's', summing().by, 0));
+    };
+    decideOften();
+    const bytes = keptBytes(store);
+    decideOften();
+    expect(keptBytes(store)).toBe(bytes);
+  });
+
   it('see a variable change under the rules of 0.12, which keep no states', () => {
     const store = filled(olderRules({}));
     let rate = 1;
@@ -232,8 +242,8 @@ describe('the events that decisions fold', () => {
   const zero = () => 0;
   const increment = (count: number) => count + 1;
 
-  it('are all at first, and none once a small state is kept', () => {
-    expect(counting(filled(), zero, increment)(5)).toEqual([100, 100, 200, 0, 0]);
+  it('are all at first, twice, and none once a small state is kept', () => {
+    expect(counting(filled(), zero, increment)(5)).toEqual([200, 0, 0, 0, 0]);
   });
 
   it('are all of a short stream, which takes no memory', () => {
@@ -248,18 +258,18 @@ describe('the events that decisions fold', () => {
     ['a large record', () => ({}), (record: object) => ({ ...record, [Object.keys(record).length]: 1 })],
     ['a large array', () => [], (list: number[]) => [...list, 1]],
     ['not plain data', () => 0, () => new URL('a:')],
-  ])('are all, once, if the state is %s', (_, initialState, next) => {
-    expect(counting(filled(), initialState, next as (state: unknown) => unknown)(4)).toEqual([100, 100, 100, 100]);
+  ])('are all, and once after the first decision, if the state is %s', (_, initialState, next) => {
+    expect(counting(filled(), initialState, next as (state: unknown) => unknown)(4)).toEqual([200, 100, 100, 100]);
   });
 
   it('are all until the stream has doubled, if the state was too large', () => {
     const store = filled();
     const decide = counting(store, () => 'x'.repeat(500), String);
-    expect(decide(3)).toEqual([100, 100, 100]);
+    expect(decide(3)).toEqual([200, 100, 100]);
     store.transact((tx) => fill(tx, 99));
     expect(decide(3)).toEqual([199, 199, 199]);
     store.transact((tx) => fill(tx, 1));
-    expect(decide(3)).toEqual([200, 400, 0]);
+    expect(decide(3)).toEqual([400, 0, 0]);
   });
 
   it('are all, once, after a kept state has grown too large', () => {
@@ -271,12 +281,12 @@ describe('the events that decisions fold', () => {
     expect(decide(4)).toEqual([2, 101, 101, 101]);
   });
 
-  it('are all, once, if the stream is truncated before each decision', () => {
+  it('are all again after a truncation', () => {
     const store = filled({ streamsAsState: true });
     const decide = counting(store, zero, increment);
     for (let start = 2; start < 7; start++) {
       store.transact((tx) => tx.stream('s').truncate(start));
-      expect(decide(1)).toEqual([101 - start]);
+      expect(decide(2)).toEqual([2 * (101 - start), 0]);
     }
   });
 });
