@@ -161,7 +161,8 @@ const stateMachines: Open = async (site, snapshot) => {
     expectMatch('the answer of another node', other, answer);
     return answer!;
   };
-  for (const data of leader.setupEntries({ at: site.now() })) propose(data);
+  // The snapshot may be of other definitions.
+  for (const data of leader.setupEntries({ at: site.now(), redefine: snapshot !== undefined })) propose(data);
   return {
     ...deploymentOf(...nodes.map((node) => node.store).toReversed()),
     replicated: { commands: { run }, entries },
