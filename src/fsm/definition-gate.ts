@@ -16,8 +16,8 @@ import { CHECK_BACKUP, DEFINITIONS, type DefinitionsInput, type State } from './
 import type { Entry } from './types.js';
 
 const ADVICE =
-  'Restart it with the definitions of its peers. To change definitions, restore a snapshot, and propose the entry of ' +
-  'setupEntries({ redefine: true })';
+  'Restart it with the definitions of its peers, whose checks and defaults must not depend on the time or the ' +
+  'process. To change definitions, restore a snapshot, and propose the entry of setupEntries({ redefine: true })';
 const RESTART = 'Take its snapshot, restart it with the new program, and restore the snapshot';
 const COPY = 'Restart it with the program of the proposer, and restore a snapshot of that machine';
 

@@ -25,8 +25,8 @@ export function* refuseLostData(settings: EncodingParts['settings'], file: Snaps
   const mapping = SchemaMapping.of(file.schema, currentSchema({ ...settings, drop }));
   yield* refuseLostRows(mapping, file, drop);
   const names = unaccountedNames(mapping, { stored: inferHistory([file.schema]), derived: [] });
-  const fields = names.filter(({ field }) => field !== '');
-  const search = new NameSearch(fields, mapping.current);
+  const others = names.filter(({ kind, field }) => kind === 'events' || field !== '');
+  const search = new NameSearch(others, mapping.current);
   yield* search.searchSnapshot(file);
   refuseNames(search.found, mapping);
 }

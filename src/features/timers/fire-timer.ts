@@ -38,6 +38,12 @@ export function isFiring({ meta }: AnyBatch, change: AnyChange): boolean {
   return isNamed && systemTableOfChange(change)?.name === TIMERS_TABLE;
 }
 
+/** What an undo takes back of a firing: only a timer that its command has set under the same key. */
+export function withoutFiring(firing: AnyChange): readonly AnyChange[] {
+  const isSetAgain = firing.after !== undefined && firing.after['offset'] !== firing.before!['offset'];
+  return isSetAgain ? [{ ...firing, kind: 'insert', before: undefined }] : [];
+}
+
 /** The name of the command that a timer has run in a batch; undefined for any other batch. */
 export function commandOfFiring(batch: AnyBatch): string | undefined {
   const firing = batch.changes.find((change) => isFiring(batch, change));

@@ -29,12 +29,16 @@ export function inputOfTimer(row: TimerRow, { commandInputs, rules }: TimerComma
   throw releaseTooOld(reason, reason, { path });
 }
 
-/** Runs the command of a timer, if it has one. Call it after `fireTimer`, since it may set the same key again. */
+/**
+ * Runs the command of a timer, if it has one. Call it after `fireTimer`, since it may set the same key again.
+ *
+ * @param origin the entry in a state machine, or the lineage of a store, so that two stores derive different ids
+ */
 export function runCommandOf(
   tx: { readonly at: number },
   row: TimerRow,
   settings: TimerCommands & { readonly development: boolean; readonly warn: Warn },
-  entry?: EntryInfo,
+  origin: EntryInfo | string,
 ): void {
   const name = commandOfTimer(row);
   if (name === undefined) return;
@@ -42,7 +46,8 @@ export function runCommandOf(
   const definition = settings.commands.get(name)!;
   // `allow` is about users, and it is the program that has scheduled the command.
   const handler = withoutAllow(definition.handler);
-  const run = () => runInTransaction(tx, { handler }, input, `memoir.timer:${row.serial}:${row.at}`, entry);
+  const [lineage, entry] = typeof origin === 'string' ? [origin] : ['', origin];
+  const run = () => runInTransaction(tx, { handler }, input, `memoir.timer:${lineage}:${row.serial}:${row.at}`, entry);
   // A state machine refuses an impure handler itself.
   if (settings.development && entry === undefined) warnIfImpure(settings.warn, { name, definition }, run);
   else run();

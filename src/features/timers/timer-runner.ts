@@ -173,8 +173,9 @@ export class TimerRunner implements DueWork {
   #fireOrReject(row: TimerRow, time: number, missed: MissedEvents): Outcome {
     const meta = firingMeta(row);
     if (commandOfTimer(row) === undefined) return this.#fire(row, time, meta);
-    const { projectionGuard, settings } = this.#parts;
-    const run = (tx: PublicTransaction) => projectionGuard.withoutStaleReads(() => runCommandOf(tx, row, settings));
+    const { projectionGuard, settings, log } = this.#parts;
+    const run = (tx: PublicTransaction) =>
+      projectionGuard.withoutStaleReads(() => runCommandOf(tx, row, settings, log.lineage));
     try {
       return this.#fire(row, time, meta, (tx) => missed.watch(tx, () => run(tx)));
     } catch (error) {

@@ -19,7 +19,7 @@ import { PublicTransaction, type OpenTransaction } from '../../txn/transaction.j
 import { mergeChanges } from '../merge/merge-changes.js';
 import { refuseChangedRows } from './changed-rows.js';
 import { refuseCrossedUpgrade } from './crossed-upgrades.js';
-import { isFiring } from '../timers/fire-timer.js';
+import { isFiring, withoutFiring } from '../timers/fire-timer.js';
 
 export type UndoParts = EventParts & ReferenceParts & ExpiryParts;
 
@@ -69,8 +69,9 @@ export function undoableBatch(
 /** The changes of a batch that an undo takes back. @param expiredBy rows that had expired by this time stay deleted */
 export function changesToRevert(parts: UndoParts, batch: AnyBatch, expiredBy: number): AnyBatch['changes'] {
   const { expirer } = parts;
-  // A timer that has fired must not fire again.
-  const changes = batch.changes.filter((one) => roleOf(parts, one.table).undo === 'revert' && !isFiring(batch, one));
+  const changes = batch.changes
+    .filter((one) => roleOf(parts, one.table).undo === 'revert')
+    .flatMap((one) => (isFiring(batch, one) ? withoutFiring(one) : one));
   return expirer.isActive ? changesOfBody(relatedTables(parts), changes, expiredBy) : changes;
 }
 

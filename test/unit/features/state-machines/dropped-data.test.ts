@@ -129,3 +129,18 @@ it('the machine of a node does not warn', async () => {
   const hosting = { isActive: false, propose: () => Promise.resolve(), wait: () => Promise.resolve() };
   expect(await warnings({ tables: { jobs } }, hosting)).toEqual([]);
 });
+
+it('refuses the stored events of a type that is neither defined nor dropped', async () => {
+  const Paid = z.object({ n: z.int() });
+  const refund = commandOn({}, { Refunded: Paid })(Paid, (tx, data) => void tx.emit('Refunded', data, { stream: 's' }));
+  const machine = (events: object, options = {}) =>
+    buildFsm({ tables: {}, events, commands: { refund }, streamsAsState: true, ...options } as never);
+  const writer = machine({ Paid, Refunded: Paid });
+  for (const data of [...writer.setupEntries(), writer.encode('refund', { n: 1 })])
+    writer.apply({ index: writer.appliedIndex + 1, term: 1, data });
+  await expect(machine({ Paid }).restore(writer.snapshot().persist())).rejects.toThrow('drop: ["Refunded"]');
+  for (const reader of [machine({ Paid }, { drop: ['Refunded'] }), machine({ Refunded: Paid })]) {
+    await reader.restore(writer.snapshot().persist());
+    expect(reader.appliedIndex).toBe(writer.appliedIndex);
+  }
+});

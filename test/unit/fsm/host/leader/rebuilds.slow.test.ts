@@ -246,7 +246,7 @@ describe("a release with rebuild: 'online'", () => {
     await leader().deleteHistory(leader().appliedIndex);
     await expect(deploy({ rebuild, projections: [totals(2)] })).rejects.toThrow('lacks the first batches');
     await expect.poll(() => follower().status().activation?.problem).toMatch('the leader lacks the history');
-    expect((follower().previous!.store as ReturnType<typeof follower>['store']).now().totals.get('ada')).toEqual(
+    expect((follower().previous as unknown as ReturnType<typeof follower>).store.now().totals.get('ada')).toEqual(
       ada(70),
     );
   });
