@@ -134,6 +134,7 @@ export {
 export { IS_PAUSED, REGISTRY } from '../features/subscriptions/subscription.js';
 export { isSubscription } from '../features/subscriptions/subscription-settings.js';
 export { selectedParts } from '../log/streams/change-filter.js';
+export { projectionOf } from '../projections/definition/projection.js';
 export type { SharedLogPlan } from '../storage/blocks/shared-log.js';
 export type { StandbyOptions } from './standby/standby-options.js';
 export { strandedWorkSearch } from './planning/activation-work.js';

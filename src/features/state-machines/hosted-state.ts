@@ -26,10 +26,10 @@ import { createRecorders } from '../recorded-commands/create-recorders.js';
 import { checkReferencesInSlices } from '../references/check-stored-references.js';
 import { checkRows, type CheckedParts } from '../schema-changes/check-rows.js';
 import type { LoadedTables } from '../snapshots/loaded-tables.js';
-import { digestsOf, type DigestedDefinitions, type DigestedSettings } from './active-release.js';
+import { digestsOf, indexText, type DigestedDefinitions, type DigestedSettings } from './active-release.js';
 import { ConversionChecks } from './conversion-checks.js';
 import { ErrorTexts } from './error-texts.js';
-import { keptTables } from './kept-tables.js';
+import { convertedEvents, keptTables } from './kept-tables.js';
 import type { PurityWatch } from './purity-watch.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
@@ -185,11 +185,21 @@ export class HostedState {
     return new ConversionChecks(written, this.#parts.settings);
   }
 
-  /** As `keptTables`, for the activation of this release. */
-  tablesKeptFrom(active: HostedState, skipBackfill: readonly string[]): readonly string[] {
+  /** As `keptTables` and `convertedEvents`, for the activation of this release. */
+  compareWith(active: HostedState, skipBackfill: readonly string[]): Record<'kept' | 'converted', readonly string[]> {
     const { mapping } = this.conversionFrom(active.schema);
     const next = { ...this.#parts.settings, releases: mapping.current.releases };
-    return keptTables(mapping, active.#parts.settings, next, skipBackfill);
+    return {
+      kept: keptTables(mapping, active.#parts.settings, next, skipBackfill),
+      converted: convertedEvents(mapping),
+    };
+  }
+
+  /** The indexes of a table that another release lacks, or has with another key or without their uniqueness. */
+  indexesLackingIn(other: HostedState, table: string): readonly string[] {
+    const indexesOf = (state: HostedState) => state.#parts.settings.definitions.get(table)?.indexes ?? [];
+    const offered = indexesOf(other).flatMap((index) => [index, { ...index, unique: false }].map(indexText));
+    return indexesOf(this).flatMap((index) => (offered.includes(indexText(index)) ? [] : index.name));
   }
 
   /**

@@ -1,14 +1,15 @@
-// Which tables keep their rows when a cluster activates a release. This depends only on the definitions and their
-// history, never on the rows, so a program behaves the same in a test as in production.
+// Which tables and event types keep their data when a cluster activates a release. This depends only on the definitions
+// and their history, never on the data, so a program behaves the same in a test as in production.
 
-import type { CurrentTableSchema } from '../../codecs/evolution/current-schema.js';
+import type { CurrentRowSchema, CurrentTableSchema } from '../../codecs/evolution/current-schema.js';
 import { isUnchanged } from '../../codecs/evolution/is-unchanged.js';
 import type { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import { shapeIncompatibilities } from '../../codecs/evolution/schema-resolution.js';
 import { definedPart } from '../../codecs/schema-history/digests.js';
 import type { FieldNode } from '../../codecs/schema-history/field-node.js';
 import { ResolvedDefinition } from '../../codecs/schema-history/resolved-definition.js';
-import { findIdentity } from '../../codecs/schema-history/schema-history.js';
+import { findIdentity, type Kind } from '../../codecs/schema-history/schema-history.js';
+import type { RowSchema } from '../../codecs/schema/store-schema.js';
 import { equalPlain } from '../../codecs/values/equality.js';
 import { DependencyRecord, type DependencySources } from '../../projections/building/dependency-record.js';
 import { withReaders } from '../../projections/building/projection-versions.js';
@@ -43,16 +44,34 @@ export function keptTables(
     .map(({ name }) => name);
 }
 
-/** True if the conversion leaves every row as it is, as with a new optional field or enum value. */
+/** The old and new names of the event types whose stored events an activation converts, hides or shows again. */
+export function convertedEvents(mapping: SchemaMapping): readonly string[] {
+  const { written, current } = mapping;
+  const converted = (written.events ?? []).flatMap((stored) => {
+    const now = mapping.eventOf(stored.name);
+    if (now?.name === stored.name && keepsData(mapping, 'events', stored, now)) return [];
+    return [stored.name, now?.name ?? stored.name];
+  });
+  const wasDefined = (id: string): boolean => findIdentity(written.record?.history.events, id) !== undefined;
+  const added = current.events?.filter((now) => mapping.storedAs(now) === undefined) ?? [];
+  const returning = added.filter((now) => mapping.asDefined(now).identity?.ids.some(wasDefined));
+  return [...converted, ...returning.map(({ name }) => name)];
+}
+
 function keepsRows(mapping: SchemaMapping, table: CurrentTableSchema): boolean {
   const [stored, ...merged] = mapping.written.tables.filter(({ name }) => mapping.tableOf(name) === table);
   if (stored?.name !== table.name || merged.length > 0) return false;
-  if (stored.version !== table.version || !equalPlain(stored.primaryKey, table.primaryKey)) return false;
+  return equalPlain(stored.primaryKey, table.primaryKey) && keepsData(mapping, 'tables', stored, table);
+}
+
+/** True if the conversion leaves every row or event as it is, as with a new optional field or enum value. */
+function keepsData(mapping: SchemaMapping, kind: Kind, stored: RowSchema, now: CurrentRowSchema): boolean {
+  if (stored.version !== now.version) return false;
   const defined = { ...stored, row: definedPart(stored.row) };
-  const next = mapping.asDefined(table);
+  const next = mapping.asDefined(now);
   if (isUnchanged(mapping.asWritten(defined), next)) return true;
   // Use the history without the next release, to tell a new field from one that returns.
-  const active = ResolvedDefinition.of(defined, 'tables', mapping.written.record!);
+  const active = ResolvedDefinition.of(defined, kind, mapping.written.record!);
   return (
     isSameOrWider(active.root, next.root) &&
     shapeIncompatibilities(active.row, next.row).length === 0 &&

@@ -1,19 +1,32 @@
 // A query is written for the tables of one release, but runs on the state of the active one. It can then read
-// only the tables that have the same rows in both.
+// only the tables, indexes and event types that are the same in both.
 
-import { MemoirError } from '../../../core/facade.js';
+import { getOrInsert, MemoirError, PLANNER_READER, type AnyBatch } from '../../../core/facade.js';
 import type { ReplicatedFsm } from '../../replicated-fsm.js';
 import type { GivenRelease, RunningMachine } from '../node-internals.js';
 import type { NodeRelease, Releases } from './releases.js';
 
-/** By machine, the tables that differ between the previous and the newest release. */
-const refusedByMachine = new WeakMap<RunningMachine, ReadonlySet<string>>();
+/** Names of tables and of event types. Undefined stands for all that the machine has. */
+export interface Selection {
+  readonly tables?: readonly string[] | undefined;
+  readonly events?: readonly string[] | undefined;
+}
 
-/** The tables that the code of a release must not read on a machine of another release. */
-export class TableRefusals {
+type Refused = Readonly<Record<keyof Selection, readonly string[]>>;
+
+/** By machine, what differs between the previous and the newest release. */
+const refusedByMachine = new WeakMap<RunningMachine, Refused>();
+
+/** The methods of a table whose first argument can name an index. */
+const BY_INDEX = new Set<unknown>(['find', 'findOrThrow', 'scan', 'first', 'last', 'count', 'page', 'explain']);
+
+/** What the code of a release must not read on a machine of another release. */
+export class ReadRefusals {
   readonly #releases: Releases;
   readonly #machine: RunningMachine;
   readonly #release: NodeRelease;
+  /** The refused indexes, by table. */
+  readonly #indexes = new Map<string, readonly string[]>();
 
   private constructor(releases: Releases, machine: RunningMachine, release: NodeRelease) {
     this.#releases = releases;
@@ -22,14 +35,14 @@ export class TableRefusals {
   }
 
   /** Undefined if the machine runs that release. */
-  static of(releases: Releases, machine: RunningMachine, release: NodeRelease): TableRefusals | undefined {
+  static of(releases: Releases, machine: RunningMachine, release: NodeRelease): ReadRefusals | undefined {
     if (release === machine.release || releases.previous === undefined) return undefined;
-    return new TableRefusals(releases, machine, release);
+    return new ReadRefusals(releases, machine, release);
   }
 
-  /** True if some of the tables are refused only until the activation, and the machine has them all. */
-  canWaitFor(tables: readonly string[] | undefined): boolean {
-    if (!this.#isPending || this.#find(tables) === undefined) return false;
+  /** True if a part of a selection is refused only until the activation, and the machine has all its tables. */
+  canWaitFor({ tables, events }: Selection): boolean {
+    if (!this.#isPending || (this.#findTable(tables) ?? this.#findEvent(events)) === undefined) return false;
     const known = namesIn(this.#machine.release);
     return tables?.every((name) => known.includes(name)) ?? true;
   }
@@ -38,23 +51,41 @@ export class TableRefusals {
     return this.#release.number > this.#machine.release.number;
   }
 
-  /** The first refused one of some tables. Default: all that the machine has. */
-  #find(tables: readonly string[] = namesIn(this.#machine.release)): string | undefined {
-    const refused = this.#refusedTables();
-    return Array.isArray(tables) ? (tables as readonly string[]).find((name) => refused.has(name)) : undefined;
+  /** Leaves out the event types of this release that the machine lacks, so that a stream can start without them. */
+  knownEvents(events: readonly string[]): readonly string[] {
+    const has = ({ encoder }: GivenRelease, type: string) =>
+      encoder.setup.hosted.schema.events?.some(({ name }) => name === type);
+    return events.filter((type) => has(this.#machine.release, type) === true || has(this.#release, type) !== true);
+  }
+
+  #findTable(tables = namesIn(this.#machine.release)): string | undefined {
+    return firstOf(tables, this.#refused().tables);
+  }
+
+  #findEvent(events = this.#refused().events): string | undefined {
+    return firstOf(events, this.#refused().events);
   }
 
   /** @param tables undefined for all that the machine has @throws `LogRefused` */
-  check(tables: readonly string[] | undefined): void {
-    const table = this.#find(tables);
-    if (table === undefined) return;
+  check(tables: Selection['tables']): void {
+    const table = this.#findTable(tables);
+    if (table !== undefined) this.#refuse(`the table ${table}`, { table });
+  }
+
+  /** @param events undefined for all types @throws `LogRefused` */
+  checkEvents(events: Selection['events']): void {
+    const event = this.#findEvent(events);
+    if (event !== undefined) this.#refuse(`the event type ${event}`, { event });
+  }
+
+  #refuse(subject: string, place: Partial<Record<'table' | 'index' | 'event', string>>): never {
     const advice = this.#isPending
       ? 'Use node.previous until the activation, or await node.waitForRelease()'
       : 'Use the node instead of node.previous';
     const own = this.#release.number;
     const active = this.#machine.release.number;
-    const problem = `the table ${table} of release ${own} cannot be read, since release ${active} is active`;
-    throw new MemoirError('LogRefused', `${problem}. ${advice}`, { reason: 'ReleaseInactive', table });
+    const problem = `${subject} of release ${own} cannot be read, since release ${active} is active`;
+    throw new MemoirError('LogRefused', `${problem}. ${advice}`, { reason: 'ReleaseInactive', ...place });
   }
 
   /** A proxy also catches the tables that the active release lacks. */
@@ -62,9 +93,30 @@ export class TableRefusals {
     const get = (_: V, name: string | symbol): unknown => {
       if (typeof name === 'string') this.check([name]);
       const member: unknown = Reflect.get(view, name);
-      return typeof member === 'function' ? member.bind(view) : member;
+      if (typeof member === 'function') return member.bind(view);
+      return typeof name === 'string' && typeof member === 'object' ? this.#reader(name, member!) : member;
     };
     return new Proxy(view, { get });
+  }
+
+  /** Refuses a read that names an index which the active release lacks. */
+  #reader(table: string, reader: object): object {
+    const { hosted } = this.#release.encoder.setup;
+    const refused = getOrInsert(this.#indexes, table, () =>
+      hosted.indexesLackingIn(this.#machine.release.encoder.setup.hosted, table),
+    );
+    if (refused.length === 0) return reader;
+    const get = (_: object, name: string | symbol): unknown => {
+      const member: unknown = name === PLANNER_READER ? reader : Reflect.get(reader, name);
+      if (typeof member !== 'function') return member;
+      return (...args: [string, unknown?]): unknown => {
+        const [index, key] = args;
+        const namesIndex = BY_INDEX.has(name) || (name === 'longestPrefix' && Array.isArray(key));
+        if (namesIndex && refused.includes(index)) this.#refuse(`the index ${table}.${index}`, { table, index });
+        return member.apply(reader, args);
+      };
+    };
+    return new Proxy(reader, { get });
   }
 
   /** Anything but a function is left for the store to refuse. */
@@ -72,24 +124,30 @@ export class TableRefusals {
     return typeof query === 'function' ? (view) => query(this.view(view as V & object)) : query;
   }
 
-  /** Only the `changes` of a batch are refused, and only if one of them is of a refused table. */
+  /** Only the `changes` or the `events` of a batch are refused, and only if one of them is of a refused name. */
   batch(batch: object | undefined): object | undefined {
-    const tables = (batch as { changes: readonly { table: string }[] } | undefined)?.changes.map(({ table }) => table);
-    if (tables === undefined || this.#find(tables) === undefined) return batch;
-    return Object.defineProperty({ ...batch }, 'changes', { get: () => this.check(tables) });
+    if (batch === undefined) return undefined;
+    const tables = (batch as AnyBatch).changes.map(({ table }) => table);
+    const events = (batch as AnyBatch).events.map(({ type }) => type);
+    const refused = {
+      ...(this.#findTable(tables) !== undefined && { changes: { get: () => this.check(tables) } }),
+      ...(this.#findEvent(events) !== undefined && { events: { get: () => this.checkEvents(events) } }),
+    };
+    return Object.keys(refused).length === 0 ? batch : Object.defineProperties({ ...batch }, refused);
   }
 
-  #refusedTables(): ReadonlySet<string> {
-    const machine = this.#machine;
-    let refused = refusedByMachine.get(machine);
-    if (refused === undefined) {
-      const kept = keptTables(this.#releases, machine);
-      const names = [machine.release, ...this.#releases.all].flatMap(namesIn);
-      refused = new Set(names.filter((name) => !kept.includes(name)));
-      refusedByMachine.set(machine, refused);
-    }
-    return refused;
+  #refused(): Refused {
+    return getOrInsert(refusedByMachine, this.#machine, () => {
+      const { kept, converted } = compareReleases(this.#releases, this.#machine);
+      const names = [this.#machine.release, ...this.#releases.all].flatMap(namesIn);
+      return { tables: names.filter((name) => !kept.includes(name)), events: converted };
+    });
   }
+}
+
+/** Anything but a list of names is left for the store to refuse. */
+function firstOf(names: readonly string[], refused: readonly string[]): string | undefined {
+  return Array.isArray(names) ? (names as readonly string[]).find((name) => refused.includes(name)) : undefined;
 }
 
 function namesIn({ encoder }: GivenRelease): readonly string[] {
@@ -97,13 +155,13 @@ function namesIn({ encoder }: GivenRelease): readonly string[] {
 }
 
 /** Prefers the cluster's schema history. Without one that the newest release fits, the definitions decide. */
-function keptTables({ newest, previous }: Releases, { fsm, release }: RunningMachine): readonly string[] {
-  const keptFrom = ({ setup }: ReplicatedFsm): readonly string[] =>
-    newest.encoder.setup.hosted.tablesKeptFrom(setup.hosted, newest.options.skipBackfill ?? []);
+function compareReleases({ newest, previous }: Releases, { fsm, release }: RunningMachine) {
+  const compareWith = ({ setup }: ReplicatedFsm) =>
+    newest.encoder.setup.hosted.compareWith(setup.hosted, newest.options.skipBackfill ?? []);
   try {
-    if (release === previous) return keptFrom(fsm);
+    if (release === previous) return compareWith(fsm);
   } catch (error) {
     if (!(error instanceof MemoirError) || error.code !== 'SchemaIncompatible') throw error;
   }
-  return keptFrom(previous!.encoder);
+  return compareWith(previous!.encoder);
 }

@@ -1,17 +1,18 @@
-// The store of a machine, for the code of a release that the machine does not run. Views and batches refuse a table
-// when it is read. Diffs, streams and forks refuse at the start, if they could show such a table.
+// The store of a machine, for the code of a release that the machine does not run. Views, batches and event streams
+// refuse what differs when it is read. Diffs, streams of changes and forks refuse at the start, if they could show it.
 
 import type { Tables } from '../../../core/facade.js';
 import {
   IS_PAUSED,
   isSubscription,
   PAST,
+  projectionOf,
   selectedParts,
   type PastReads,
   type Projection,
   type ReadableStore,
 } from '../../../store/facade.js';
-import type { TableRefusals } from './inactive-reads.js';
+import type { Selection, ReadRefusals } from './inactive-reads.js';
 
 type Method = (...args: never[]) => unknown;
 
@@ -20,12 +21,16 @@ type Guard = (read: <A = object>(...args: unknown[]) => A, ...args: never[]) => 
 
 type Guards = Readonly<Record<string | symbol, Guard>>;
 
+interface AnyStream {
+  read(range?: object): Iterable<{ readonly type: string }>;
+}
+
 interface Step {
   readonly batch: object | undefined;
   readonly view?: object;
 }
 
-export function inactiveStore(store: ReadableStore<Tables>, refusals: TableRefusals): ReadableStore<Tables> {
+export function inactiveStore(store: ReadableStore<Tables>, refusals: ReadRefusals): ReadableStore<Tables> {
   const guards: Guards = { ...readGuards(refusals), ...stepGuards(refusals), ...streamGuards(refusals) };
   const get = (_: object, name: string | symbol): unknown => {
     const member: unknown = Reflect.get(store, name);
@@ -37,7 +42,7 @@ export function inactiveStore(store: ReadableStore<Tables>, refusals: TableRefus
   return new Proxy({}, { get }) as ReadableStore<Tables>;
 }
 
-function readGuards(refusals: TableRefusals): Guards {
+function readGuards(refusals: ReadRefusals): Guards {
   const view: Guard = (read, ...args) => refusals.view(read(...args));
   const batch: Guard = (read, ...args) => refusals.batch(read(...args));
   const query: Guard = (read, given, options) => read(refusals.query(given), options);
@@ -65,17 +70,18 @@ function readGuards(refusals: TableRefusals): Guards {
     historyAsync: async (...args) => await history(...args),
     async fork(read, options) {
       refusals.check(undefined);
+      refusals.checkEvents(undefined);
       return await read<Promise<object>>(options);
     },
     async project(read, projection: Projection, options) {
-      refusals.check(sourcesOf([projection]));
+      checkProjections([projection], refusals);
       return inactiveStore(await read<Promise<ReadableStore<Tables>>>(projection, options), refusals);
     },
     [PAST]: (read) => inactivePast(read<PastReads>(), refusals),
   };
 }
 
-function stepGuards(refusals: TableRefusals): Guards {
+function stepGuards(refusals: ReadRefusals): Guards {
   const guardStep = (step: Step | undefined) =>
     step && { ...step, batch: refusals.batch(step.batch), ...(step.view && { view: refusals.view(step.view) }) };
   const search: Guard = (read, condition, options) => read(refusals.query(condition), options);
@@ -101,48 +107,74 @@ function stepGuards(refusals: TableRefusals): Guards {
   };
 }
 
-function streamGuards(refusals: TableRefusals): Guards {
-  const checkStream = (options?: object): void => refusals.check(tablesOf(options));
+function streamGuards(refusals: ReadRefusals): Guards {
+  const withKnownEvents = (options?: { readonly events?: unknown }) =>
+    Array.isArray(options?.events) ? { ...options, events: refusals.knownEvents(options.events as string[]) } : options;
+  const checked = (options?: object): object | undefined => {
+    const { tables, events } = selectionOf(options);
+    refusals.check(tables);
+    refusals.checkEvents(events);
+    return withKnownEvents(options);
+  };
   return {
     changes(read, options?: object) {
       // A program starts its subscriptions once, and a deploy must not end them. They continue on the converted store.
-      if (isSubscription(options) && refusals.canWaitFor(tablesOf(options)))
-        return read({ ...options, [IS_PAUSED]: () => true });
-      checkStream(options);
-      return read(options);
+      if (isSubscription(options) && refusals.canWaitFor(selectionOf(options)))
+        return read({ ...withKnownEvents(options), [IS_PAUSED]: () => true });
+      return read(checked(options));
     },
-    follow(read, options?: object) {
-      checkStream(options);
-      return read(options);
-    },
-    consume(read, handler, options?: object) {
-      checkStream(options);
-      return read(handler, options);
-    },
+    follow: (read, options?: object) => read(checked(options)),
+    consume: (read, handler, options?: object) => read(handler, checked(options)),
+    stream: (read, name) => inactiveStream(read(name), refusals),
+    streamAsync: async (read, ...args) => inactiveStream(await read<Promise<AnyStream>>(...args), refusals),
   };
 }
 
-function inactivePast(past: PastReads, refusals: TableRefusals): PastReads {
+function inactiveStream(stream: AnyStream, refusals: ReadRefusals): AnyStream {
+  const read = (range?: object) => {
+    const events = stream.read(range);
+    return {
+      *[Symbol.iterator]() {
+        for (const event of events) {
+          refusals.checkEvents([event.type]);
+          yield event;
+        }
+      },
+    };
+  };
+  return new Proxy(stream, { get: (_, name): unknown => (name === 'read' ? read : Reflect.get(stream, name)) });
+}
+
+function inactivePast(past: PastReads, refusals: ReadRefusals): PastReads {
   return {
     ...past,
     workAt(point, work, options) {
-      refusals.check(sourcesOf(options.projections));
+      checkProjections(options.projections, refusals);
       return past.workAt(point, (view, ...args) => work(refusals.view(view), ...args), options);
     },
+    foldStream(view, fold) {
+      const evolve: typeof fold.by.evolve = (state, event: { readonly type: string }) => {
+        refusals.checkEvents([event.type]);
+        return fold.by.evolve(state, event as never);
+      };
+      return past.foldStream(view, { ...fold, by: { initialState: () => fold.by.initialState(), evolve } });
+    },
     timeline(query, options) {
-      refusals.check(sourcesOf((options as { readonly projections?: unknown }).projections));
+      checkProjections((options as { readonly projections?: unknown }).projections, refusals);
       return past.timeline(refusals.query(query), options);
     },
   };
 }
 
-/** The tables whose changes a stream selects; undefined for all. */
-function tablesOf(options: object | undefined): readonly string[] | undefined {
-  return selectedParts({ ...options })?.tables;
+function selectionOf(options: object | undefined): Selection {
+  return selectedParts({ ...options }) ?? {};
 }
 
-/** Skips invalid values, which the store reports. */
-function sourcesOf(projections: unknown): readonly string[] {
-  const all = (Array.isArray(projections) ? projections : []) as readonly (Partial<Projection> | undefined)[];
-  return all.flatMap((one) => Object.keys(one?.sources ?? {}));
+/** Anything but a list is left for the store to refuse. */
+function checkProjections(projections: unknown, refusals: ReadRefusals): void {
+  for (const one of Array.isArray(projections) ? projections : []) {
+    const { sources, events } = projectionOf('projection', one);
+    refusals.check([...sources.keys()]);
+    refusals.checkEvents([...events.keys()]);
+  }
 }

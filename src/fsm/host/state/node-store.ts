@@ -8,7 +8,7 @@ import {
   type Projection,
   type ReadableStore,
 } from '../../../store/facade.js';
-import { TableRefusals } from '../releases/inactive-reads.js';
+import { ReadRefusals } from '../releases/inactive-reads.js';
 import { inactiveStore } from '../releases/inactive-store.js';
 import type { NodeRelease, Releases } from '../releases/releases.js';
 import { resumingProjection } from '../resuming/projection.js';
@@ -20,7 +20,7 @@ import type { NodeMachine, NodeMachines } from './node-machines.js';
 type Subscriptions = Pick<ClusterSubscriptions, 'has' | 'claim' | 'edit'>;
 type Named = { readonly name?: unknown } | undefined;
 
-/** `node.store` and `node.previous.store`. Each refuses the tables that differ in the active release. */
+/** `node.store` and `node.previous.store`. Each refuses what differs in the active release. */
 export function nodeStores(
   machines: NodeMachines,
   shared: Subscriptions,
@@ -30,7 +30,7 @@ export function nodeStores(
   const { newest, previous } = releases;
   const storeOf = (release?: NodeRelease): ReadableStore<Tables> =>
     nodeStore(machines, shared, isPaused, newest.encoder.setup.hosted, (machine) => {
-      const refusals = release && TableRefusals.of(releases, machine, release);
+      const refusals = release && ReadRefusals.of(releases, machine, release);
       return refusals === undefined ? machine.fsm.store : inactiveStore(machine.fsm.store, refusals);
     });
   if (previous === undefined) return { newest: storeOf() };

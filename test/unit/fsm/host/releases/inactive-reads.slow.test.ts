@@ -3,6 +3,7 @@ import { z } from 'zod';
 
 import { commandOn } from '../../../../../src/entries/commands.js';
 import { projection, table } from '../../../../../src/entries/index.js';
+import { queryOn } from '../../../../../src/entries/query.js';
 import { testCluster, type TestNode } from '../../../../support/state-machines/nodes.js';
 
 const Job = z.object({ id: z.string(), size: z.int(), kind: z.enum(['a', 'b']), note: z.string().optional() });
@@ -101,4 +102,51 @@ it('gives no new rows to a query of the previous release', async () => {
   await node.activate();
   expect(await watching).toMatchObject(refusal);
   await expect(previous.read(jobs)).rejects.toMatchObject(refusal);
+});
+
+it('refuses only the indexes that differ in the active release', async () => {
+  const indexed = (indexes: object) => ({ ...v1, ...withJobs(Job, { indexes }) });
+  const previous = indexed({
+    same: ['kind'],
+    moved: ['size'],
+    strict: ['size'],
+    loose: { on: ['size'], unique: true },
+  });
+  const next = indexed({
+    same: ['kind'],
+    moved: ['kind'],
+    strict: { on: ['size'], unique: true },
+    loose: ['size'],
+    web: ['kind'],
+  });
+  const { open } = testCluster();
+  const old = await open('n1', previous);
+  await old.run('add', job);
+  await old.close();
+  const node = await open('n1', { ...next, release: 2, previous, activation: 'manual' });
+  const before = node.previous!;
+  const call =
+    (method: string, ...args: unknown[]) =>
+    (db: object) =>
+      (db as { jobs: Record<string, (...all: unknown[]) => unknown> }).jobs[method]!(...args);
+  for (const index of ['moved', 'strict', 'web']) {
+    const refused = { ...refusal, table: 'jobs', index };
+    for (const method of ['find', 'findOrThrow', 'scan', 'first', 'last', 'count', 'page', 'explain', 'longestPrefix'])
+      await expect(node.read(call(method, index, ['a']))).rejects.toMatchObject(refused);
+    expect(() => node.store.read(call('first', index))).toThrow(expect.objectContaining(refused));
+  }
+  for (const read of [
+    call('first'),
+    call('first', 'same'),
+    call('first', 'loose'),
+    call('get', 'web'),
+    call('longestPrefix', 'web'),
+  ])
+    expect(await node.read(read)).toEqual(job);
+  // The planner may use the index of the active release, since it knows its key.
+  expect(await node.read(queryOn(tables)('jobs', { where: { size: 1 } }) as never)).toEqual([job]);
+  expect(await before.read(call('first', 'moved', { prefix: [1] }))).toEqual(job);
+  await node.activate();
+  expect(await node.read(call('first', 'moved', { prefix: ['a'] }))).toEqual(job);
+  await expect(before.read(call('first', 'moved'))).rejects.toMatchObject({ ...refusal, index: 'moved' });
 });
