@@ -25,7 +25,9 @@ export const definitions = {
 } as const;
 
 export function machine(mode: Mode) {
-  return createFsm({ ...definitions, mode });
+  const fsm = createFsm({ ...definitions, mode });
+  for (const data of fsm.setupEntries({ at: 0 })) fsm.apply({ index: fsm.appliedIndex + 1, term: 1, data });
+  return fsm;
 }
 export type Machine = ReturnType<typeof machine>;
 
