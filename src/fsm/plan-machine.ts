@@ -27,6 +27,7 @@ import { CommandGuard } from './command-guard.js';
 import { DefinitionGate } from './definition-gate.js';
 import type { AnyFsmOptions } from './fsm-options.js';
 import { EntryApplier, type EntryApplierParts } from './entry-applier.js';
+import { guardNodeRandomness } from './node-randomness.js';
 import { OUTBOX, outboxCommand } from './outbox-command.js';
 import { checkPreviousOptions } from './previous-options.js';
 import { ReplicatedFsm } from './replicated-fsm.js';
@@ -70,6 +71,7 @@ export function planMachine(options: MachineOptions, hosting: Hosting | undefine
   let attached: MachineSetup | undefined;
   const rules = isActive ? (options[OLD_RULES] ?? CURRENT_RULES) : { ...CURRENT_RULES };
   const isStrict = (): boolean => !isActive && rules.version >= 1;
+  if (hosting === undefined) guardNodeRandomness();
   const guard = new CommandGuard(development, isStrict);
   const machine: MachineSettings = {
     ...hostingSettings(options, hosting),

@@ -133,7 +133,7 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
   /** The types depend on the commands: see `RunMethod`. */
   run(name: string, input: unknown, options?: CommandRunOptions): Promise<CommandResult<unknown>> {
     this.#commands ??= new CommandRunner(this.#parts, {
-      transact: (body, given) => this.transact(body as never, given) as never,
+      transact: (body, given) => this.transact(body, given),
       requireConfirmation: (body) => internalsOf(this)[REQUIRE_CONFIRMATION]?.(body) === true,
       sync: (this as { sync?: () => Promise<void> }).sync?.bind(this),
     });
