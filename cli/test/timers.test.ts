@@ -5,8 +5,8 @@ import { fileLog } from 'memoir/log/file';
 import { expect, it } from 'vitest';
 
 import { testFolder } from '../../test/support/folders/temporary-folders.js';
-import { orders } from '../../test/support/stores/timed-orders.js';
 import { golden, memoir, root, valuesIn } from './support/memoir.js';
+import * as orders from './support/timed-store.js';
 
 it('SQL reads the timers of a folder without its definitions', async () => {
   const statement = 'select timerKey from "memoir.timers" where parked is not null';
@@ -19,7 +19,7 @@ it('reads, replays and undoes the timers of a program that has commands and no e
   const store = await openStore({ ...orders, record: true, timers: 'manual', log: fileLog({ dir }) });
   for (const id of ['a', 'b']) await store.run('place', { id, at: 0 });
   await store.close();
-  const definitions = ['--definitions', join(root, 'test/support/stores/timed-orders.ts')];
+  const definitions = ['--definitions', join(root, 'cli/test/support/timed-store.ts')];
   for (const args of [
     ['log', dir],
     ['replay', dir],

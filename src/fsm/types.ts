@@ -94,7 +94,7 @@ export interface SetupOptions {
 }
 
 /** Options of `Fsm.restoreBackup`. */
-export interface RestoreBackupOptions {
+export interface FsmBackupOptions {
   /** The lineage of the new cluster: the same on every machine, and one that no cluster has had. */
   readonly lineage: string;
 }
@@ -215,7 +215,7 @@ export interface Fsm<S extends Tables, C extends Commands<S, E>, E extends Event
    * log can begin at any index and term. Propose `setupEntries()` first: they halt a machine that lacks the backup.
    * @throws (rejects) `OptionInvalid` if the backup or this machine has had the lineage; the errors of `restore`
    */
-  restoreBackup(source: Uint8Array | AsyncIterable<Uint8Array>, options: RestoreBackupOptions): Promise<void>;
+  restoreBackup(source: Uint8Array | AsyncIterable<Uint8Array>, options: FsmBackupOptions): Promise<void>;
   /** The offset of an index's batch, or of the last batch before it if there is a gap. @throws `OffsetCompacted` */
   offsetOf(index: number): number;
   /** The index of the batch at an offset. @throws `OffsetCompacted`, `OffsetInFuture` */

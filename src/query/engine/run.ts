@@ -37,7 +37,7 @@ export class Run {
 export function readerOf(view: object, table: string): UntypedTableReader {
   const reader = (view as Partial<Record<string, Partial<UntypedTableReader>>> | undefined)?.[table];
   if (reader?.scan !== undefined)
-    return ((reader as { [PLANNER_READER]?: object })[PLANNER_READER] ?? reader) as UntypedTableReader;
+    return (PLANNER_READER in reader ? reader[PLANNER_READER] : reader) as UntypedTableReader;
   const isView = 'offset' in Object(view);
   const detail = isView ? ': add it to `tables`, or its projection to `projections`' : `, got ${show(view)}`;
   const message = `the query needs a view or a transaction with the table ${table}${detail}`;

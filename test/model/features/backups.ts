@@ -93,7 +93,8 @@ export const backups = feature({
       const outcome = await attemptAsync(() => openStore({ ...options, ...own, onError } as never));
       if (outcome.code === 'UniqueViolation' && at < world.constrainedAt) return;
       // A projection that had another version then may need batches that are gone.
-      if (outcome.code === 'ProjectionStale' && world.redefinitions > 0 && floor > 1) return;
+      const lacksBatches = outcome.code === 'ProjectionStale' || outcome.code === 'OffsetCompacted';
+      if (lacksBatches && world.redefinitions > 0 && floor > 1) return;
       expectMatch('the outcome of opening a restored backup', outcome.code && outcome, undefined);
       await using store = outcome.value as unknown as Store;
       expectTrue('a restored backup has the old lineage', store.lineage !== world.writer.lineage, store.lineage);

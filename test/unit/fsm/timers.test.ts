@@ -4,6 +4,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { commandOn } from '../../../src/entries/commands.js';
 import { createFsm } from '../../../src/entries/fsm.js';
 import { listTimers, schedule, type NextTime } from '../../../src/entries/index.js';
+import { decodeCommand, encodeCommand } from '../../../src/fsm/command-encoding.js';
 import { events, reminders, tables, textsOf } from '../../support/stores/reminders.js';
 
 const Input = t.strict({ text: t.string, at: t.number, repeat: t.union([t.string, t.undefined]) });
@@ -89,7 +90,10 @@ describe('the timers of a state machine', () => {
   });
 
   it('are parked everywhere if the leader lacks their type, and halt a follower that lacks it', async () => {
-    const { leader: knowing, set } = cluster();
+    const { leader: knowing, propose } = cluster();
+    // Entries without the mark of the current rules, under which the restore would be refused.
+    const set = (text: string, at: number) =>
+      propose(encodeCommand(decodeCommand(knowing.encode('remind', { text, at, repeat: undefined }, { at: 1 }))!));
     set('a', 1);
     set('b', 2);
     const others = { Other: t.strict({}) };

@@ -116,7 +116,7 @@ export class ReadRefusals {
         return member.apply(reader, args);
       };
     };
-    return new Proxy(reader, { get });
+    return new Proxy(reader, { get, has: (_, name) => name === PLANNER_READER || name in reader });
   }
 
   /** Anything but a function is left for the store to refuse. */
@@ -159,7 +159,8 @@ function compareReleases({ newest, previous }: Releases, { fsm, release }: Runni
   const compareWith = ({ setup }: ReplicatedFsm) =>
     newest.encoder.setup.hosted.compareWith(setup.hosted, newest.options.skipBackfill ?? []);
   try {
-    if (release === previous) return compareWith(fsm);
+    // A machine has no history before its first activation.
+    if (release === previous && fsm.setup.hosted.schema.record !== undefined) return compareWith(fsm);
   } catch (error) {
     if (!(error instanceof MemoirError) || error.code !== 'SchemaIncompatible') throw error;
   }
