@@ -3,6 +3,7 @@ import type { AnyCommand } from '../features/commands/command-types.js';
 import {
   checkOptionNames,
   CURRENT_RULES,
+  guardNodeRandomness,
   json,
   MemoirError,
   outsideSharedGuard,
@@ -27,7 +28,6 @@ import { CommandGuard } from './command-guard.js';
 import { DefinitionGate } from './definition-gate.js';
 import type { AnyFsmOptions } from './fsm-options.js';
 import { EntryApplier, type EntryApplierParts } from './entry-applier.js';
-import { guardNodeRandomness } from './node-randomness.js';
 import { OUTBOX, outboxCommand } from './outbox-command.js';
 import { checkPreviousOptions } from './previous-options.js';
 import { ReplicatedFsm } from './replicated-fsm.js';

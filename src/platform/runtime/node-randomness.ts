@@ -1,6 +1,7 @@
 // Extends the guard of a bare machine to the random functions of `node:crypto`, which programs import by name.
 
-import { fromNode, refuseRandomness } from '../core/facade.js';
+import { fromNode } from './heap-limits.js';
+import { refuseRandomness } from './purity-guard.js';
 
 const FUNCTIONS = ['randomUUID', 'randomBytes', 'randomInt', 'randomFillSync'] as const;
 

@@ -4,7 +4,7 @@ import { pathToFileURL } from 'node:url';
 
 import { expect, it } from 'vitest';
 
-import { root } from '../../support/repository/repository.js';
+import { root } from '../../../support/repository/repository.js';
 
 const entry = (name: string): string => JSON.stringify(pathToFileURL(join(root, `src/entries/${name}.ts`)).href);
 
