@@ -1,5 +1,3 @@
-import { randomUUID } from 'node:crypto';
-
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 
@@ -81,8 +79,14 @@ describe.each(['development', 'production'])('a conversion (%s)', (mode) => {
 
   it("halts a machine whose result differs from the proposer's", async () => {
     const { log, leader } = started();
-    const next = await restoredFrom(leader, converting(randomUUID));
-    const other = await restoredFrom(leader, converting(randomUUID));
+    const next = await restoredFrom(
+      leader,
+      converting(() => 'ada'),
+    );
+    const other = await restoredFrom(
+      leader,
+      converting(() => 'bo'),
+    );
     log.lead(next, { redefine: true });
     log.expectHalt(other, 'its converted state differs');
     log.expectAgreement(next, await restoredFrom(next, other));
