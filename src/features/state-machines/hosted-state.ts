@@ -126,7 +126,7 @@ export class HostedState {
     return { offset: batch.offset, body: encodeBatch(batch, format, BODY_BYTES_MAX), schema: format.schema };
   }
 
-  /** 32 bits of the hash of the present state. */
+  /** 32 bits of the hash of the current state. */
   get shortHash(): number {
     return this.#parts.metadata.hash!.firstWord | 0;
   }

@@ -32,7 +32,7 @@ export class RecordedDefinitions {
     return (this.#own ??= machineDigests(this.#definitions, this.#parts.settings));
   }
 
-  /** The comparison with the present state. */
+  /** The comparison with the current state. */
   get current(): Comparison {
     const { settings } = this.#parts.metadata;
     if (this.#compared?.of !== settings)

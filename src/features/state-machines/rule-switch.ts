@@ -67,7 +67,7 @@ export class RuleSwitch {
     this.#use(rulesIn(summarizeSnapshot(bytes, [json, codec]).sequences, this.#unrecorded));
   }
 
-  /** Takes the rules of the present state. Call after a restore, even a failed one. */
+  /** Takes the rules of the current state. Call after a restore, even a failed one. */
   adoptState(): void {
     const { log, metadata } = this.#parts;
     const recorded = rulesIn(metadata.settings, this.#unrecorded);

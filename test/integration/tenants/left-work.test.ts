@@ -281,8 +281,8 @@ describe.each(kinds)('a closed store in %s with deliveries of an effect that is 
     const later = await start({ ...removed, ...ago(1), onError: (error: unknown) => void errors.push(error) });
     await until(() => expect(errors).toMatchObject([{ reason: 'EffectMissing' }]));
     await later.close();
-    const mended = effects({ name: 'emails', events, on: { Paid: ({ type }) => void sent.push(type) } });
-    await start({ ...first, ...ago(-1), effects: [mended] });
+    const corrected = effects({ name: 'emails', events, on: { Paid: ({ type }) => void sent.push(type) } });
+    await start({ ...first, ...ago(-1), effects: [corrected] });
     await until(() => expect(sent).toEqual(['Paid']));
   });
 });

@@ -249,8 +249,8 @@ describe('a state machine', () => {
     const { report, onto } = await replayed(store, { roll }, { entries });
     expect(report).toMatchObject({ differences: [], rows: [], counts: { replayed: 5, merged: 1 } });
     expect(onto.stateHash()).toBe(store.stateHash());
-    const mended = await replayed(store, { roll, ...doubling }, { entries });
-    expect(mended.report.differences).toMatchObject([{ meta: { index: 9 }, command: { name: 'add' } }]);
+    const corrected = await replayed(store, { roll, ...doubling }, { entries });
+    expect(corrected.report.differences).toMatchObject([{ meta: { index: 9 }, command: { name: 'add' } }]);
   });
 
   it('needs all entries', async () => {
