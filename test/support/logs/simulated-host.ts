@@ -2,18 +2,24 @@ import { fileLog, type Disk, type FileLogOptions, type FileLogPlan, type Host } 
 import { windowsDisk, type Sleep } from '../../../src/storage/file/host/windows-disk.js';
 import type { SimulatedDisk } from './simulated-disk.js';
 
-const sleep: Sleep = { later: () => new Promise((resolve) => setTimeout(resolve)), now: () => undefined };
+const sleep: Sleep = { later: () => new Promise((resolve) => setImmediate(resolve)), now: () => undefined };
 
-/** The host of a simulated log: its processes, tokens and timers. Timers fire only when `fireTimers` is called. */
+/** The host of a simulated log: its processes, tokens and timers. Timers fire only when the test says so. */
 export class SimulatedHost {
   #process = 1;
   #tokens = 0;
   readonly #timers = new Map<number, () => void>();
+  readonly #heartbeats = new Set<() => void>();
 
   /** Kills the current process, and starts another. */
   kill(): void {
     this.#process++;
     this.#timers.clear();
+    this.#heartbeats.clear();
+  }
+
+  fireHeartbeats(): void {
+    for (const heartbeat of this.#heartbeats) heartbeat();
   }
 
   fireTimers(): void {
@@ -24,11 +30,15 @@ export class SimulatedHost {
 
   /** Fires timers until a promise is settled. Opening a folder with an unreadable lock file waits for them. */
   async fireTimersUntil<A>(settled: Promise<A>): Promise<A> {
-    const firing = setInterval(() => this.fireTimers());
+    const fire = (): void => {
+      firing = setImmediate(fire);
+      this.fireTimers();
+    };
+    let firing = setImmediate(fire);
     try {
       return await settled;
     } finally {
-      clearInterval(firing);
+      clearImmediate(firing);
     }
   }
 
@@ -52,6 +62,10 @@ export class SimulatedHost {
         const id = ++this.#tokens;
         this.#timers.set(id, then);
         return () => this.#timers.delete(id);
+      },
+      every: (_, then) => {
+        this.#heartbeats.add(then);
+        return () => this.#heartbeats.delete(then);
       },
       watch: () => () => undefined,
     };

@@ -4,6 +4,8 @@ import { avro } from '../../../src/entries/avro.js';
 import { createStore, MemoirError, openStore, readSnapshot, table } from '../../../src/entries/index.js';
 import type { DurableStore, Keep, Store, VerifiedSnapshot } from '../../../src/entries/index.js';
 import type { FileLogOptions } from '../../../src/entries/log-file.js';
+import { isSameLog } from '../../../src/log/lineage.js';
+import { withSimulatedTime } from '../async/simulated-time.js';
 import { MachineDown, SimulatedDisk, withReader, type DiskFault, type System } from '../logs/simulated-disk.js';
 import { SimulatedHost } from '../logs/simulated-host.js';
 import { TestRandom } from '../random/test-random.js';
@@ -104,6 +106,10 @@ export class StoreSimulation {
   }
 
   async run(restarts: number): Promise<void> {
+    await withSimulatedTime(this.#random.below(2 ** 30), () => this.#run(restarts));
+  }
+
+  async #run(restarts: number): Promise<void> {
     const random = this.#random;
     for (let restart = 0; restart < restarts; restart++) {
       const rate = random.pick([0, 0.002, 0.01, 0.03]);
@@ -121,6 +127,7 @@ export class StoreSimulation {
 
   async #step(): Promise<void> {
     const random = this.#random;
+    if (random.bool(0.1)) this.#host.fireHeartbeats();
     const kind = random.below(24);
     if (kind < 14) for (let i = random.below(4); i >= 0; i--) this.#submit();
     else if (kind < 17) await this.#settle();
@@ -161,7 +168,8 @@ export class StoreSimulation {
         return result;
       },
       (error: unknown) => {
-        // The crash can also hit a read, such as that of the batch with a repeated id.
+        // A repeated id reads its batch from the disk. If that fails, the store goes on.
+        if (!isNew && (error as MemoirError).code === 'Damaged') return undefined;
         const code = error instanceof MachineDown ? 'OutcomeUnknown' : (error as MemoirError).code;
         check(['LogRefused', 'OutcomeUnknown', 'Aborted'].includes(code), `transaction ${id}: ${String(error)}`);
         if (isNew && code !== 'OutcomeUnknown') log.possible = Math.min(log.possible, expected.offset - 1);
@@ -277,7 +285,9 @@ export class StoreSimulation {
 
   async #checkRecovered(): Promise<void> {
     const { head, lineage } = this.#store;
-    if (this.#afterRestore?.lineage === lineage) this.#expected = this.#afterRestore;
+    // An attempt to open the store may have failed after the restore, and a crash can change the lineage.
+    if (this.#afterRestore !== undefined && isSameLog(this.#afterRestore.lineage!, lineage))
+      this.#expected = this.#afterRestore;
     this.#afterRestore = undefined;
     const log = this.#expected;
     const state = `head ${head}, acknowledged ${log.acknowledged}, possible ${log.possible}, start ${log.start}`;
