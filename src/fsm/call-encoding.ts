@@ -8,6 +8,7 @@ export function callCoder(): ValueCoder<Call> {
   const codec: t.Mixed = t.intersection([
     t.type({ user: t.type({ id: t.union([t.string, t.number]) }), retentionMs: t.number }),
     t.partial({ refusal: t.type({ code: t.string }), after: t.string, trace: t.type({ traceparent: t.string }) }),
+    t.partial({ hidden: t.array(t.tuple([t.string, t.string])) }),
     t.union([
       t.type({ client: t.string, sequence: t.number, confirmed: t.number }),
       t.type({ id: t.string, digest: t.number }),

@@ -56,6 +56,7 @@ export class OpenTransaction implements WriteContext {
   /** Undefined until `openEvents` is called. */
   batchEvents: BatchEvents | undefined;
   readonly rowHooks: RowHooks | undefined;
+  hidden: WriteContext['hidden'];
   constraintChecks: ConstraintChecks = 'statements';
   readonly violations: MemoirError[] = [];
   bytes = 0;

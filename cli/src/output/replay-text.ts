@@ -21,7 +21,7 @@ const REASONS: Readonly<Record<MergedReason, string>> = {
   omitted: 'a part of its input was left out',
   removed: 'the release does not have this command',
   timer: 'a timer has run it',
-  unread: 'the server refused it before its handler ran',
+  unread: 'the server refused its input, or the removal of a hidden field',
   unrecorded: 'it was not recorded',
   unstorable: 'its input could not be stored',
   user: 'it reads a field of the user that was not recorded',

@@ -62,6 +62,15 @@ export interface TableDefinition extends TableConstraints {
   readonly isDerived?: boolean;
   /** Set for the table of `topN`. */
   readonly nests?: NestedRows;
+  /** Set for the tables of `topN`, `groupBy` and `join`. */
+  readonly foldedFrom?: readonly FoldSource[];
+}
+
+/** A table whose values a built-in fold copies, groups by or aggregates. */
+export interface FoldSource {
+  readonly table: string;
+  /** The fields with those values, apart from the primary key. Undefined if they can be any. */
+  readonly fields?: readonly string[];
 }
 
 /** The whole rows of another table that a table's rows contain. */

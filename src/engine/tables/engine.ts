@@ -145,6 +145,12 @@ export class Engine {
     return this.#rollbackLog.length;
   }
 
+  /** The row that the newest write to a slot has replaced or deleted, if that write came after a savepoint. */
+  rowBeforeWrite(table: TableState, slot: number, from: number): Row | undefined {
+    const position = table.newestWrite(slot);
+    return position < from ? undefined : this.#rollbackLog.beforeAt(position);
+  }
+
   /** True if the transaction has written to a table since a savepoint. */
   hasWritten(name: string, from: number): boolean {
     const table = this.#byName.get(name)!;

@@ -1,37 +1,28 @@
-import type { Warn } from '../../platform/warnings.js';
 import type { CommandRecorder, RecorderCommand } from '../recorded-commands/command-recorder.js';
 import type { StoredRecording } from '../recorded-commands/stored-record.js';
 import type { AnyCommand } from './command-types.js';
-import { recordedPaths, warnOfSecrets, type RecordedPaths } from './recorded-secrets.js';
 import { idOfCall, type Call, type PlainCall } from './run-once.js';
 
 interface RecorderHost {
   createRecorders(commands: readonly RecorderCommand[], option: unknown): ReadonlyMap<string, CommandRecorder>;
-  readonly warn: Warn;
 }
 
 /** Implements the option `record` of a store or a release. A record depends only on its call, so nodes agree on it. */
 export class CallRecorder {
   readonly #recorders: ReadonlyMap<string, CommandRecorder>;
-  readonly #recordedPaths: ReadonlyMap<string, RecordedPaths>;
-  readonly #warn: Warn;
 
   /** @param option the unchecked option `record` @throws `DefinitionInvalid` */
   constructor(commands: Readonly<Record<string, AnyCommand>>, option: unknown, host: RecorderHost) {
-    const named = Object.entries(commands);
-    const described = named.map(([name, { codec, options }]) => {
+    const described = Object.entries(commands).map(([name, { codec, options }]) => {
       return { ...options, name, version: options.version ?? 1, codec, isBuiltIn: false };
     });
     this.#recorders = host.createRecorders(described, option);
-    this.#recordedPaths = new Map(named.map(([name, command]) => [name, recordedPaths(name, command)]));
-    this.#warn = host.warn;
   }
 
   /** Creates a command record, except for built-in commands. Call it before the handler can mutate the input. */
   record(name: string, call: Call | PlainCall, input: unknown): StoredRecording | undefined {
     const record = this.#recorders.get(name)?.record(idOfCall(call), call.user, input);
     if (record === undefined) return undefined;
-    warnOfSecrets({ name, recorded: this.#recordedPaths.get(name)! }, record.input, this.#warn);
     return 'isPlain' in call ? { ...record, direct: true } : record;
   }
 }

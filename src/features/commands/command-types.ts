@@ -118,7 +118,10 @@ export interface CommandRecordingOptions<I, U extends User = User> {
    * not name, so end a transform with `.pipe(schema)`.
    */
   readonly omit?: true | readonly string[];
-  /** The fields that are named like secrets, such as `token`, and are meant to be recorded. Paths are as in `omit`. */
+  /**
+   * The fields that are named like secrets, such as `token`, and are meant to be recorded. Paths are as in `omit`. A
+   * store, a server or a node that records refuses a schema with such a field, unless one of the two options lists it.
+   */
   readonly recorded?: readonly string[];
 }
 

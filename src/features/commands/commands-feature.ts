@@ -1,11 +1,11 @@
 import type { TableDefinition } from '../../codecs/definitions/table.js';
 import { isObject } from '../../codecs/values/codec.js';
 import { invalidDefinition as invalid, show } from '../../platform/errors.js';
-import type { Warn } from '../../platform/warnings.js';
 import { createRecorders } from '../recorded-commands/create-recorders.js';
 import { CallRecorder } from './call-recorder.js';
 import { CommandInputCoder, type InputEncoding } from './command-input.js';
 import type { AnyCommand, RecordingOptions, UncheckedCommands } from './command-types.js';
+import { refuseRecordedSecrets } from './recorded-secrets.js';
 
 export interface CommandSettings {
   /** The commands of the program by name. In a state machine, `setCommands` can replace the entries of both maps. */
@@ -19,7 +19,6 @@ export interface CommandSettings {
 interface OtherSettings extends InputEncoding {
   readonly definitions: ReadonlyMap<string, TableDefinition>;
   readonly onError: (error: unknown) => void;
-  readonly warn: Warn;
 }
 
 /** The options that a store shares with a node. */
@@ -39,12 +38,12 @@ export function commandSettings(options: CommandStoreOptions, others: OtherSetti
   const given = commands as Readonly<Record<string, AnyCommand>>;
   setCommands(settings, given, others);
   if (record === false) return { ...settings, callRecorder: undefined };
-  const { definitions, onError, warn } = others;
+  const { definitions, onError } = others;
   const definitionOf = (table: string) => definitions.get(table);
   const callRecorder = new CallRecorder(given, record, {
     createRecorders: (described, option) => createRecorders(described, option, { definitionOf, onError }),
-    warn,
   });
+  refuseRecordedSecrets(given);
   return { ...settings, callRecorder };
 }
 

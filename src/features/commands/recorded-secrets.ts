@@ -1,6 +1,8 @@
-import { isPlainObject } from '../../codecs/values/plain-data.js';
-import { MemoirError } from '../../platform/errors.js';
-import type { Warn } from '../../platform/warnings.js';
+import { dereference, namedShapes } from '../../codecs/shapes/named-shapes.js';
+import type { Shape } from '../../codecs/shapes/shape.js';
+import { invalidDefinition as invalid } from '../../platform/errors.js';
+import { shapeOfInput } from '../recorded-commands/command-recorder.js';
+import { itemsAndBranches, type FieldPath } from '../recorded-commands/omitted-fields.js';
 import type { AnyCommand, CommandRecordingOptions } from './command-types.js';
 
 /** Suffixes of field paths that suggest a secret, such as `newPassword`, `api_key` and `card.number`. */
@@ -15,42 +17,59 @@ const SECRET_ENDS = [
 
 const SECRET = new RegExp(`(${SECRET_ENDS.map(({ source }) => source).join('|')})$`, 'i');
 
-/** The option `recorded` of a command, with each path split into field names. */
-export type RecordedPaths = readonly (readonly string[])[];
+/** The kinds of values that can be secrets, unlike a flag, a date or a literal. */
+const SECRET_KINDS: ReadonlySet<Shape['kind']> = new Set(['string', 'int', 'number', 'bigint', 'bytes', 'plain']);
 
-/** @throws `DefinitionInvalid` */
-export function recordedPaths(name: string, { options }: AnyCommand): RecordedPaths {
-  const { recorded = [] } = options as CommandRecordingOptions<unknown>;
-  if (Array.isArray(recorded) && recorded.every((one) => typeof one === 'string'))
-    return recorded.map((one) => one.split('.'));
-  const path = `commands.${name}.recorded`;
-  throw new MemoirError('DefinitionInvalid', `${path} must be a list of fields, such as ['token']`, { path });
-}
-
-/** @param input as it is recorded, without the fields of `omit` */
-export function warnOfSecrets(
-  { name, recorded }: { readonly name: string; readonly recorded: RecordedPaths },
-  input: unknown,
-  warn: Warn,
-): void {
-  const isMeant = (path: readonly string[]): boolean =>
-    recorded.some((names) => names.every((one, i) => one === '*' || one === path[i]));
-  const paths = secretPaths(input, []).filter((path) => !isMeant(path));
-  if (paths.length === 0) return;
-  // Warn once per command, not per field: a caller can choose the names in a map.
-  warn('SecretRecorded', { path: `commands.${name}` }, () => {
-    const fields = JSON.stringify([...new Set(paths.map((path) => path.join('.')))].slice(0, 10));
-    return (
-      `the command ${name} is recorded with fields that are named like secrets, which go to the log and its backups: ` +
-      `give it the option \`omit: ${fields}\`, or \`recorded: ${fields}\` if that is meant`
+/**
+ * Refuses to record a command whose schema has a field named like a secret, unless `omit` or `recorded` lists it.
+ *
+ * @param commands with `omit` checked already
+ * @throws `DefinitionInvalid`
+ */
+export function refuseRecordedSecrets(commands: Readonly<Record<string, AnyCommand>>): void {
+  for (const [name, { codec, options }] of Object.entries(commands)) {
+    const { omit = [], recorded = [] } = options as CommandRecordingOptions<unknown>;
+    if (!Array.isArray(recorded) || !recorded.every((one) => typeof one === 'string'))
+      throw invalid(`commands.${name}.recorded`, "must be a list of fields, such as ['token']");
+    if (omit === true) continue;
+    const listed = [...omit, ...recorded].map((one) => one.split('.'));
+    const secrets = unlistedSecrets(shapeOfInput(codec), listed);
+    if (secrets.length === 0) continue;
+    throw invalid(
+      `commands.${name}`,
+      `would record ${JSON.stringify(secrets)}, named like secrets, in the log and its backups. List each, or a ` +
+        'field that contains it, in the option `omit` of the command, or in `recorded` if that is meant',
     );
-  });
+  }
 }
 
-/** Finds the paths of fields that are named like secrets. As in `omit`, paths have no array indexes. */
-function secretPaths(value: unknown, path: readonly string[]): readonly (readonly string[])[] {
-  if (Array.isArray(value)) return value.flatMap((item) => secretPaths(item, path));
-  if (isPlainObject(value)) return Object.keys(value).flatMap((name) => secretPaths(value[name], [...path, name]));
-  const canBeSecret = typeof value === 'string' || typeof value === 'number';
-  return canBeSecret && SECRET.test(path.slice(-2).join('.')) ? [path] : [];
+/** The paths, as `omit` takes them, of the values that are in a field named like a secret, and in no listed one. */
+function unlistedSecrets(root: Shape, allListed: readonly FieldPath[]): readonly string[] {
+  const named = namedShapes(root);
+  const found = new Set<string>();
+  const visited = new Set<string>();
+  /** @param listed the listed paths that begin with `path` */
+  function visit(given: Shape, path: FieldPath, listed: readonly FieldPath[], isSecret: boolean): void {
+    if (listed.some(({ length }) => length === path.length)) return;
+    if (given.kind === 'ref') {
+      // A type can contain itself. Beyond the listed paths, only the last name affects what is found in it.
+      const key = JSON.stringify([given.name, isSecret, listed.length > 0 ? path : path.at(-1)]);
+      if (visited.has(key)) return;
+      visited.add(key);
+    }
+    const shape = dereference(given, named);
+    if (isSecret && SECRET_KINDS.has(shape.kind)) found.add(path.join('.'));
+    for (const part of itemsAndBranches(shape)) visit(part, path, listed, isSecret);
+    for (const { name, shape: inner } of fieldsOf(shape)) {
+      const matching = listed.filter((names) => [name, '*'].includes(names[path.length]!));
+      visit(inner, [...path, name], matching, isSecret || SECRET.test([...path.slice(-1), name].join('.')));
+    }
+  }
+  visit(root, [], allListed, false);
+  return [...found];
+}
+
+function fieldsOf(shape: Shape): readonly { readonly name: string; readonly shape: Shape }[] {
+  if (shape.kind === 'map') return [{ name: '*', shape: shape.item }];
+  return shape.kind === 'record' ? shape.fields : [];
 }

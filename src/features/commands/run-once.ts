@@ -2,7 +2,8 @@ import { COMMAND_IDS, OUTCOMES, SESSIONS } from '../../codecs/schema/table-roles
 import type { Meta } from '../../log/batch.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { Transaction } from '../../txn/transaction-types.js';
-import type { PublicTransaction } from '../../txn/transaction.js';
+import type { OpenTransaction, PublicTransaction } from '../../txn/transaction.js';
+import type { HiddenFields } from '../../txn/writes/write-context.js';
 import { callInfo, sequenceId, type TraceContext, type User } from '../sessions/caller.js';
 import { ERASED_DIGEST, type Refusal } from '../sessions/outcomes.js';
 import { rejectionReason } from './rejection.js';
@@ -18,6 +19,8 @@ interface AnyCall {
   /** Whether a retry must get that refusal. Set after the handler has failed, and never encoded. */
   readonly isFinal?: boolean | undefined;
   readonly trace?: TraceContext | undefined;
+  /** The fields that a server hides from the user. Absent if there are none. */
+  readonly hidden?: HiddenFields;
 }
 
 /** A command in the queue of a client. */
@@ -72,7 +75,7 @@ export function idOfCall(call: Call | PlainCall): string {
  * that transaction fails, the caller repeats the call as a `refusedCall`, so that the failure can be remembered.
  */
 export function runOnce(tx: object, call: Call | PlainCall, run: () => unknown): CallResult {
-  if ('isPlain' in call) return outcomeOf(call, run);
+  if ('isPlain' in call) return outcomeOf(tx, call, run);
   return 'client' in call ? runInSequence(tx as Tx, call, run) : runById(tx as Tx, call, run);
 }
 
@@ -99,7 +102,7 @@ function runInSequence(tx: Tx, call: SequenceCall, run: () => unknown): CallResu
   if (sequence <= last) return repeated(tx[OUTCOMES].get([user, client, sequence]));
   if (sequence > last + 1) return EARLY;
 
-  const result = outcomeOf(call, run);
+  const result = outcomeOf(tx, call, run);
   const step = Math.ceil(retentionMs / EXPIRY_STEPS);
   const expires = Math.max(Math.ceil((tx.at + retentionMs) / step) * step, session?.expires ?? 0);
   tx[SESSIONS].put({ user, client, sequence, confirmed, expires });
@@ -119,21 +122,33 @@ function runById(tx: Tx, call: IdCall, run: () => unknown): CallResult {
     return repeated(first.digest === digest || first.digest === ERASED_DIGEST ? first : { refusal: ID_REUSED });
   if (after !== undefined && !ids.has([user, after])) return EARLY;
 
-  const result = outcomeOf(call, run);
+  const result = outcomeOf(tx, call, run);
   // Entries of 0.12 store every failure.
-  if (!isRemembered(call) && rulesVersionOf(tx) >= 1) return result;
+  if (!isRemembered(call) && openOf(tx).rulesVersion >= 1) return result;
   ids.insert({ user, id, digest, expires: tx.at + call.retentionMs, value: result.value, refusal: result.refusal });
   return result;
 }
 
 /** The transaction may be from another copy of memoir. */
-function rulesVersionOf(tx: object): number {
-  return (tx.constructor as typeof PublicTransaction).openOf(tx as PublicTransaction).rulesVersion;
+function openOf(tx: object): OpenTransaction {
+  return (tx.constructor as typeof PublicTransaction).openOf(tx as PublicTransaction);
 }
 
-function outcomeOf({ refusal }: Call | PlainCall, run: () => unknown): CallResult {
+function outcomeOf(tx: object, { refusal, hidden }: Call | PlainCall, run: () => unknown): CallResult {
   if (refusal !== undefined) return { kind: 'new', value: undefined, refusal };
-  return { kind: 'new', value: refusePromise(run()), refusal };
+  return { kind: 'new', value: refusePromise(keepingHidden(tx, hidden, run)), refusal };
+}
+
+/** Runs a handler whose writes must keep the fields that are hidden from its user. Entries of 0.12 may remove them. */
+export function keepingHidden(tx: object, fields: HiddenFields | undefined, run: () => unknown): unknown {
+  if (fields === undefined) return run();
+  const open = openOf(tx);
+  if (open.rulesVersion >= 1) open.hidden = { fields, since: open.engine.savepoint };
+  try {
+    return run();
+  } finally {
+    open.hidden = undefined;
+  }
 }
 
 /** Returns the result of a handler. @throws `AsyncBody` */

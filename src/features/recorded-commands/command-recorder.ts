@@ -97,7 +97,7 @@ function smallestRecording({ name, version, id, user, userRules }: StoredRecordi
 }
 
 /** The shape of a command's input, or `plain` if it has none, which is allowed outside a state machine. */
-function shapeOfInput(codec: Codec): Shape {
+export function shapeOfInput(codec: Codec): Shape {
   try {
     return shapeOf(codec);
   } catch {

@@ -39,7 +39,7 @@ export function hasPath(root: Shape, path: FieldPath): boolean {
   return shapes.size > 0;
 }
 
-function itemsAndBranches(shape: Shape): readonly Shape[] {
+export function itemsAndBranches(shape: Shape): readonly Shape[] {
   if (shape.kind === 'list') return [shape.item];
   if (shape.kind === 'tuple') return shape.items;
   return shape.kind === 'union' ? shape.branches : [];

@@ -34,7 +34,6 @@ import type { PurityWatch } from './purity-watch.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { inSlices, SLICE_MS } from '../../platform/scheduling/time-slices.js';
-import type { Warn } from '../../platform/warnings.js';
 
 interface HostedSettings {
   readonly purityWatch: PurityWatch | undefined;
@@ -139,10 +138,6 @@ export class HostedState {
   /** As `writeStall`, for a snapshot that the consensus library is saving. */
   stallFor(saving: Promise<void>): Promise<unknown> | undefined {
     return writeStall(this.#parts, () => saving);
-  }
-
-  get warn(): Warn {
-    return this.#parts.settings.warn;
   }
 
   /** Undefined in production mode. */

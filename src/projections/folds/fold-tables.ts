@@ -1,5 +1,5 @@
 import { invalidDefinition as invalid, show } from '../../platform/errors.js';
-import { definitionOf, type TableDefinition } from '../../codecs/definitions/table.js';
+import { definitionOf, withDefinition, type FoldSource, type TableDefinition } from '../../codecs/definitions/table.js';
 import type { IndexSpec, PrimaryField, Table, Tables } from '../../codecs/definitions/table-types.js';
 import type { DerivedTables } from '../definition/projection-types.js';
 
@@ -48,6 +48,12 @@ export function numberIn(state: Row | undefined, column: string): number {
 
 export function valuesOf(row: Row, fields: readonly string[]): readonly unknown[] {
   return fields.map((field) => row[field]);
+}
+
+/** Marks the tables of a fold with its sources, so that a server can tell whether they may show hidden fields. */
+export function withSources(tables: Tables, foldedFrom: readonly FoldSource[]): Tables {
+  const mark = (name: string, one: Table): Table => withDefinition(one, { ...definitionOf(name, one), foldedFrom });
+  return Object.fromEntries(Object.entries(tables).map(([name, one]) => [name, mark(name, one)]));
 }
 
 /** The only entry of an object. @throws `DefinitionInvalid` if there is not exactly one */

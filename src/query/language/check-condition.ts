@@ -48,6 +48,7 @@ const FIELD_OPERATORS = [
   'contains',
   'ignoreCase',
   'missing',
+  'isNull',
   'not',
   'some',
   'every',
@@ -191,6 +192,10 @@ function checkOperator(field: Field, name: string, operand: unknown, at: string,
     case 'missing': {
       const isMissing: Condition = { kind: 'in', path, values: [undefined] };
       return checkFlag(operand, at, onParam) ? isMissing : not(isMissing);
+    }
+    case 'isNull': {
+      const isNull = isIn([valueOf(null, at)]);
+      return checkFlag(operand, at, onParam) ? isNull : not(isNull);
     }
     case 'not':
       return not(checkField(field, operand, at, inherited));

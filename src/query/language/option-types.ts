@@ -73,6 +73,8 @@ export interface Operators<T> {
   readonly ignoreCase?: Given<boolean>;
   /** True matches rows that lack the field, and false those that have it. A field that is null is not missing. */
   readonly missing?: Given<boolean>;
+  /** True is the same as `eq: null`, and false as `ne: null`. The function of an access rule must use this form. */
+  readonly isNull?: Given<boolean>;
   readonly not?: FieldCondition<T>;
   /** Matches an array if at least one element meets the condition. */
   readonly some?: Element<T>;

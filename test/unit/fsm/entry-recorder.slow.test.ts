@@ -94,13 +94,21 @@ describe('a release with record', () => {
     expect(errors).toEqual([]);
   });
 
-  it('leaves out omitted fields, and warns of other secrets', async () => {
-    const { open, errors } = testCluster();
-    const node = await open('n1', recording);
+  it('leaves out omitted fields', async () => {
+    const node = await testCluster().open('n1', recording);
     await node.run('login', { name: 'ada', password: 'hunter2' });
     expect(recordsOf(node).map(({ input, incomplete }) => [input, incomplete])).toEqual([[{ name: 'ada' }, 'omitted']]);
-    await node.run('any', { token: 'secret' });
-    await expect.poll(() => errors).toMatchObject([{ reason: 'SecretRecorded', path: 'commands.any' }]);
+  });
+
+  it('refuses a field named like a secret in the newest release, but not in the previous one', async () => {
+    const login = command(z.object({ name: z.string(), password: z.string() }), () => undefined);
+    const careless = { ...recording, commands: { ...commands, login } };
+    await expect(testCluster().open('n1', careless)).rejects.toMatchObject({ path: 'commands.login' });
+    await testCluster().open('n1', { ...careless, record: false });
+    const node = await testCluster().open('n1', { ...recording, release: 2, previous: careless });
+    served(node);
+    await node.run('login', { name: 'ada', password: 'hunter2' });
+    expect(recordsOf(node).map(({ input }) => input)).toEqual([{ name: 'ada' }]);
   });
 
   it('accepts a command whose input is too deep or too large to record', async () => {

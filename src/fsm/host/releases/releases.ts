@@ -1,4 +1,5 @@
 import { json, MemoirError, sha256, show, toHex, type ByteCodec } from '../../../core/facade.js';
+import { refuseRecordedSecrets } from '../../../features/commands/recorded-secrets.js';
 import {
   differences,
   hasOldRules,
@@ -49,6 +50,8 @@ export class Releases {
     this.#hosting = hosting;
     this.#givenSuperseded = superseded;
     this.newest = checkRelease(newest, hosting);
+    // Earlier releases must stay as they are.
+    if (this.newest.options.record) refuseRecordedSecrets(this.newest.commands);
     this.previous = previous && checkRelease(previous, hosting);
     this.all = this.previous === undefined ? [this.newest] : [this.previous, this.newest];
     if (this.previous === undefined || this.previous.number < this.newest.number) return;

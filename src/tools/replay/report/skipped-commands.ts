@@ -12,7 +12,7 @@ const OBSTACLES: Readonly<Partial<Record<MergedReason, string>>> = {
   omitted: 'a part of its input was left out',
   removed: 'the release does not have this command',
   timer: 'a timer has run it',
-  unread: 'the server refused its input, and so has not recorded that',
+  unread: 'the server refused it, and has not recorded its input or the fields hidden from its user',
   unrecorded: 'it was not recorded',
   unstorable: 'its input could not be stored',
   user: 'it reads a field of the user that was not recorded',

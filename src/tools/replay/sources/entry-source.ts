@@ -1,5 +1,5 @@
 import type { AnyCommand, CommandRecordingOptions } from '../../../features/commands/command-types.js';
-import { infoOfCall } from '../../../features/commands/run-once.js';
+import { infoOfCall, keepingHidden } from '../../../features/commands/run-once.js';
 import type { ByteCodec } from '../../../codecs/schema/byte-codec.js';
 import { deletePath } from '../../../features/recorded-commands/omitted-fields.js';
 import { outcomeOf } from '../../../features/recorded-commands/recorded-command.js';
@@ -69,7 +69,7 @@ export class EntrySource implements CommandSource {
     };
     const execute: Rerun['execute'] = (tx) => {
       const info = call === undefined ? { index, term, at: tx.at } : infoOfCall(call, tx.at, index, term);
-      return this.#commands.get(name)!.handler(tx, decode() as never, info);
+      return keepingHidden(tx, call?.hidden, () => this.#commands.get(name)!.handler(tx, decode() as never, info));
     };
     const describe = () => ({ name, input: withoutOmitted(this.#commands.get(name)!, decode()), user: call?.user });
     return { name, run: batch, outcome: outcomeOf(batch), hasAnswer: call !== undefined, execute, describe };

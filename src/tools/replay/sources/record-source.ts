@@ -31,6 +31,8 @@ export class RecordSource implements CommandSource {
     if (command === undefined) return { name, reason: 'removed' };
     if (!command.reads(version)) return { name, reason: 'version' };
     if (incomplete !== undefined) return { name, reason: incomplete };
+    // A record lacks the fields that were hidden from the user, so the handler would now remove them.
+    if (batch.meta['code'] === 'HiddenFieldRemoved') return { name, reason: 'unread' };
     const { validity, input: validated } = command.validate(version, input);
     const { partialUser = false, direct = false, checksum } = storedRecordOf(batch.meta)!;
     // Under the rules of 0.12, a call without an id has no user.

@@ -18,6 +18,9 @@ export interface AccessRule<S extends Tables, N extends keyof S, U extends User 
    * The condition that a row must meet to be visible: `true` for all rows, `false` for none, or a function of the user
    * that returns a condition. Access rules do not apply to the related rows that the condition reads.
    *
+   * A function's condition must not contain null or undefined, since a user without a team would see all rows without
+   * one. To test for null, write `{ deletedAt: { isNull: true } }`.
+   *
    * To keep rules fast:
    *
    * - Index the fields that a rule compares with the user, such as `team`.
@@ -32,10 +35,15 @@ export interface AccessRule<S extends Tables, N extends keyof S, U extends User 
    * The type of a row includes its hidden fields. Make them optional in the schema, so that the compiler asks for a
    * check.
    *
-   * The table of a `topN` nests the rows of its source, and does not inherit its rule. Name such a field as `row.cost`.
-   * The fields of `by` cannot be hidden, and `rank` still tells the order of the index. The warning `HiddenFieldCopied`
-   * reports a field that only the source hides, unless `hide` is `[]`. A nested row alone cannot be told from a row of
-   * the source, so `hideInResults` removes the fields of both rules from either.
+   * A command fails with `HiddenFieldRemoved` if it replaces a row, by `put` or by `delete` and `insert`, with one that
+   * lacks a stored field which is hidden from its user. Use `update`, whose callback can also remove such a field.
+   *
+   * The table of a `topN`, `groupBy` or `join` does not inherit the rules of its sources. If it may show their hidden
+   * fields, `serve` requires its own `hide`, which can be `[]`.
+   *
+   * A `topN` nests the rows of its source. Name such a field as `row.cost`. The fields of `by` cannot be hidden, and
+   * `rank` still tells the order of the index. A nested row alone cannot be told from a row of the source, so
+   * `hideInResults` removes the fields of both rules from either.
    */
   readonly hide?: PerUser<U, readonly HideableField<RowOf<S[N]>>[]>;
   /**

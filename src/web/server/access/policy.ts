@@ -12,6 +12,7 @@ import {
   type View,
   type Warn,
 } from '../../../core/facade.js';
+import type { Call } from '../../../features/commands/run-once.js';
 import type { User } from '../../../features/sessions/caller.js';
 import {
   queryOnView,
@@ -26,8 +27,8 @@ import { invalidOption } from '../limits.js';
 import type { AnyServeOptions } from '../options.js';
 import type { ServerParts } from '../route.js';
 import { checkFields } from './check-fields.js';
-import { NOTHING_HIDDEN, pathOf, warnOfCopiedFields, type Hidden } from './nested-fields.js';
-import { invalidRule, warnOfMissingRule } from './rule-mistakes.js';
+import { fieldNames, NOTHING_HIDDEN, pathOf, type Hidden } from './nested-fields.js';
+import { invalidRule, refuseHiddenCopies, refuseNull, warnOfMissingRule } from './rule-mistakes.js';
 
 export type Row = Readonly<Record<string, unknown>>;
 
@@ -106,7 +107,7 @@ export class Policy {
     // Validate now the parts of each rule that do not depend on the user.
     for (const [name, rule] of Object.entries(access))
       this.#compile(name, isFunction(rule!.read) || rule!.read, isFunction(rule!.hide) ? [] : (rule!.hide ?? []));
-    for (const name of this.tables.keys()) this.#warnOfCopies(name, undefined);
+    refuseHiddenCopies(access, this.allTables);
   }
 
   get eventTypes(): readonly string[] {
@@ -135,9 +136,12 @@ export class Policy {
   /** @throws `DefinitionInvalid` if the rule throws, or returns something else than it should */
   grant(table: string, user: User): Grant {
     const { read, hide = [] } = this.#options.access![table]!;
-    const grant = blaming(`access.${table}`, () => this.#compile(table, valueFor(read, user), valueFor(hide, user)));
-    if (grant.where.kind !== 'or' || grant.where.of.length > 0) this.#warnOfCopies(table, user);
-    return grant;
+    return blaming(`access.${table}`, () => {
+      const condition = valueFor(read, user);
+      const grant = this.#compile(table, condition, valueFor(hide, user));
+      if (isFunction(read)) refuseNull(table, condition);
+      return grant;
+    });
   }
 
   /** Whether a user may read the old versions and deleted rows of a table. @throws as `grant` */
@@ -152,11 +156,22 @@ export class Policy {
 
   /** The fields that are hidden from a user, in all tables. @throws as `grant` */
   hiddenFields(user: User): readonly HiddenField[] {
-    return Object.entries(this.#options.access ?? {}).flatMap(([table, rule]) =>
-      blaming(`access.${table}`, () =>
-        (valueFor(rule!.hide ?? [], user) as readonly string[]).map((field) => this.#hiddenField(table, field)),
-      ),
-    );
+    return [...this.tables.keys()].flatMap((table) => this.#hiddenIn(table, user));
+  }
+
+  /** The hidden fields that a user's commands must not remove. If a rule fails, these are all fields of its table. */
+  fieldsToKeep(user: User): NonNullable<Call['hidden']> {
+    const kept: [table: string, field: string][] = [];
+    for (const [table, { shape, foldedFrom }] of this.tables) {
+      if (this.#options.access![table]!.hide === undefined || foldedFrom !== undefined) continue;
+      try {
+        for (const { path } of this.#hiddenIn(table, user)) kept.push([table, path[0]!]);
+      } catch {
+        // Other commands still work. Reading the table reports the error.
+        for (const field of fieldNames(shape)) kept.push([table, field]);
+      }
+    }
+    return kept;
   }
 
   mayRead(user: User, event: DomainEvent<EventSchemas>, view: View<Tables>): boolean {
@@ -181,32 +196,18 @@ export class Policy {
     }
   }
 
+  #hiddenIn(table: string, user: User): readonly HiddenField[] {
+    const { hide = [] } = this.#options.access![table]!;
+    return blaming(`access.${table}`, () =>
+      (valueFor(hide, user) as readonly string[]).map((field) => this.#hiddenField(table, field)),
+    );
+  }
+
   /** @throws for a misspelt field, which would hide nothing */
   #hiddenField(table: string, field: string): HiddenField {
     const path = pathOf(table, this.tables.get(table)!, field);
     if (path === undefined) this.#query(table, {}, [field]);
     return { table, path: path ?? [field] };
-  }
-
-  /** @param user undefined to check only what is the same for all users */
-  #warnOfCopies(table: string, user: User | undefined): void {
-    const definition = this.tables.get(table)!;
-    const access = this.#options.access!;
-    const { read, hide } = access[table]!;
-    if (definition.nests === undefined || read === false) return;
-    if (user === undefined && (isFunction(read) || isFunction(hide))) return;
-    const hideOf = (name: string): readonly unknown[] | undefined => {
-      const given: unknown = access[name]?.hide;
-      if (!isFunction(given)) return given as readonly unknown[] | undefined;
-      const names = user && given(user);
-      // Only a constant empty list says that all fields are meant to be shown.
-      return Array.isArray(names) && names.length > 0 ? names : undefined;
-    };
-    try {
-      warnOfCopiedFields(table, definition, hideOf, this.#warn);
-    } catch {
-      // The rule of a source fails. Reading that table reports the error.
-    }
   }
 
   /** Builds the query of an access rule. Passes the hidden fields as `select`, so that their names are validated. */

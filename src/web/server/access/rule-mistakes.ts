@@ -1,6 +1,7 @@
 // Tells the operator about mistakes in `access`. Each is reported once for a table, so clients cannot cause more.
 
-import { MemoirError, type Warn } from '../../../core/facade.js';
+import { isPlainObject, MemoirError, type TableDefinition, type Warn } from '../../../core/facade.js';
+import type { AnyServeOptions } from '../options.js';
 
 export function warnOfMissingRule(warn: Warn, table: string): void {
   warn(
@@ -19,8 +20,47 @@ export function invalidRule(table: string, cause: unknown): unknown {
     .slice(`${table}.`.length)
     .replace(/^where/, 'read')
     .replace(/^select/, 'hide');
+  return ruleError(table, part, { cause });
+}
+
+/** @param problem begins with the part of the rule, such as `hide` */
+export function ruleError(table: string, problem: string, details?: { readonly cause: unknown }): MemoirError {
   const path = `access.${table}`;
-  return new MemoirError('DefinitionInvalid', `${path}.${part}`, { reason: 'RuleInvalid', table, path, cause });
+  return new MemoirError('DefinitionInvalid', `${path}.${problem}`, { reason: 'RuleInvalid', table, path, ...details });
+}
+
+/** Refuses null in a valid condition: a user without a team would see all rows without one. */
+export function refuseNull(table: string, condition: unknown, at = 'read'): void {
+  if (condition === null) {
+    const advice = 'For a user without this value, leave the alternative out or return false';
+    throw ruleError(table, `${at}: is null. ${advice}. To test for null, write { isNull: true } or { isNull: false }`);
+  }
+  if (!Array.isArray(condition) && !isPlainObject(condition)) return;
+  for (const [name, part] of Object.entries(condition)) refuseNull(table, part, `${at}.${name}`);
+}
+
+/** Refuses a rule without `hide` for a built-in fold that may show hidden fields, also through other folds. */
+export function refuseHiddenCopies(
+  access: NonNullable<AnyServeOptions['access']>,
+  tables: ReadonlyMap<string, TableDefinition>,
+): void {
+  const hiddenSourceOf = (fold: string): string | undefined => {
+    for (const { table, fields } of tables.get(fold)?.foldedFrom ?? []) {
+      const { hide = [] } = access[table] ?? {};
+      const isRead = (field: string): boolean => fields?.includes(field) ?? true;
+      const mayShow = typeof hide === 'function' ? fields?.length !== 0 : hide.some(isRead);
+      const source = mayShow ? table : hiddenSourceOf(table);
+      if (source !== undefined) return source;
+    }
+    return undefined;
+  };
+  for (const [table, rule] of Object.entries(access)) {
+    const source = rule!.hide === undefined && rule!.read !== false ? hiddenSourceOf(table) : undefined;
+    if (source === undefined) continue;
+    const example = tables.get(table)!.nests === undefined ? '' : ", each as 'row.field'";
+    const advice = `List the fields to hide${example}, or write \`hide: []\` if its readers may see all`;
+    throw ruleError(table, `hide: is missing, and ${table} may show fields that are hidden in ${source}. ${advice}`);
+  }
 }
 
 /** Wraps `onError` to report only the first `RuleInvalid` per table: a faulty rule function fails in every request. */

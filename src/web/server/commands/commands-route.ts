@@ -1,4 +1,5 @@
 import type { AnyCommand } from '../../../features/commands/command-types.js';
+import { refuseRecordedSecrets } from '../../../features/commands/recorded-secrets.js';
 import { createRecorders } from '../../../store/facade.js';
 import { detached, platform, SESSIONS } from '../../../core/facade.js';
 import { ENCODE_CALL, type ReplicatedFsm } from '../../../fsm/replicated-fsm.js';
@@ -49,7 +50,7 @@ interface SharedParts {
 
 /** `POST commands`. @throws `DefinitionInvalid` */
 export function commandsRoute(served: object, parts: ReadParts, options: AnyServeOptions): CommandsRoute {
-  const { store, limits, policy, onError, warn } = parts;
+  const { store, limits, policy, onError } = parts;
   const own = servedCommands(options.commands);
   const executor = executorOf(served, own, options, parts);
   if (executor !== undefined && !detached(() => store.read((view) => SESSIONS in view)))
@@ -64,11 +65,11 @@ export function commandsRoute(served: object, parts: ReadParts, options: AnyServ
     retention: withDefaults('retention', options.retention ?? {}, RETENTION, Number.isSafeInteger),
     // A node records a command when it applies the entry.
     recorders: ENCODE_CALL in served ? undefined : recordersOf(all, options, parts),
+    policy,
     filters: resultFilters(policy, options),
     previousFilter: parts.previousFilter,
     trace: options.trace,
     onError,
-    warn,
   };
   const shared = { settings, turns: new CommandTurns(), forward: options.forward };
   const hasUndo = !(ENCODE_CALL in served) && own.some(({ undo }) => undo !== undefined);
@@ -122,7 +123,7 @@ function handlerOf(
 
 function recordersOf(
   commands: readonly ServedCommand[],
-  { record = false }: AnyServeOptions,
+  { record = false, commands: given = {} }: AnyServeOptions,
   { store, onError }: ServerParts,
 ): JobSettings['recorders'] {
   if (record === false) return undefined;
@@ -130,7 +131,9 @@ function recordersOf(
     return { ...options, name, version, codec, isBuiltIn: stack !== undefined };
   });
   const definitionOf = (table: string) => detached(() => store.read((view) => tableOf(view, table)));
-  return createRecorders(described, record, { definitionOf, onError });
+  const recorders = createRecorders(described, record, { definitionOf, onError });
+  refuseRecordedSecrets(given);
+  return recorders;
 }
 
 /** The executor for a store or state machine. Undefined if that is read-only. */

@@ -1,15 +1,16 @@
-import { warnOfSecrets } from '../../../features/commands/recorded-secrets.js';
 import { expiredRefusal, idOfCall, refusalOf, type Call } from '../../../features/commands/run-once.js';
-import { MemoirError, platform, type Steps, type Warn } from '../../../core/facade.js';
+import { MemoirError, platform, type Steps } from '../../../core/facade.js';
 import type { CommandRecorder } from '../../../store/facade.js';
 import type { Refusal } from '../../../features/sessions/outcomes.js';
 import type { WireCommand } from '../../protocol/commands.js';
 import { digestOf, fromWire } from '../../protocol/wire-values.js';
+import type { Policy } from '../access/policy.js';
 import { definitionsDiffer, releaseInactive } from '../http/problems.js';
 import type { Limits } from '../limits.js';
 import type { AnyServeOptions, CommandRetention } from '../options.js';
 import type { ReadParts } from '../reads/read-parts.js';
 import type { ServedStore } from '../resources/store-states.js';
+import { CONFIRMING } from './built-in-commands.js';
 import type { CommandRequest } from './command-request.js';
 import type { Job } from './executor.js';
 import type { Size } from './measure.js';
@@ -35,11 +36,11 @@ export interface JobSettings {
   readonly nextCommands: ReadonlyMap<string, ServedCommand> | undefined;
   readonly retention: CommandRetention;
   readonly recorders: ReadonlyMap<string, CommandRecorder> | undefined;
+  readonly policy: Pick<Policy, 'fieldsToKeep'>;
   readonly filters: ResultFilters | undefined;
   readonly previousFilter: ReadParts['previousFilter'];
   readonly trace: AnyServeOptions['trace'];
   readonly onError: (error: unknown) => void;
-  readonly warn: Warn;
 }
 
 /**
@@ -59,6 +60,7 @@ export function* createJobs(
   const { user, limits } = request.context;
   const retentionMs = retentionOf(body, request, settings.retention);
   const trace = traceOf(request.context.incoming, settings.trace, settings.onError);
+  const hidden = settings.policy.fieldsToKeep(user);
   const jobs: Job[] = [];
   for (const [i, wire] of body.commands.entries()) {
     request.context.check();
@@ -79,12 +81,14 @@ export function* createJobs(
     if (isInputInvalid && digest !== command.digest)
       throw definitionsDiffer(`the input of ${name}`, `${commandPath(i)}.input`);
     const after = body.commands[i - 1]?.id;
-    const call: Call =
+    const sentCall: Call =
       client === undefined
         ? { user, retentionMs, refusal, trace, id: wire.id!, digest: digestOfCall(command, wire), after }
         : { user, retentionMs, refusal, trace, client, sequence: wire.sequence!, confirmed };
+    // An undo restores whole rows, which may well lack a hidden field.
+    const hasHandler = refusal === undefined && command.stack === undefined && command !== CONFIRMING;
+    const call = hasHandler && hidden.length > 0 ? { ...sentCall, hidden } : sentCall;
     const record = settings.recorders?.get(command.name)?.record(idOfCall(call), user, input);
-    if (record !== undefined) warnOfSecrets(command, record.input, settings.warn);
     const filter = settings.filters?.(user, store);
     const previousFilter = settings.previousFilter?.(user);
     const older = version < command.version ? { version, input: sent } : undefined;

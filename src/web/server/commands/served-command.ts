@@ -1,5 +1,4 @@
 import type { AnyCommand, AnyUndoOptions, CommandRecordingOptions } from '../../../features/commands/command-types.js';
-import { recordedPaths, type RecordedPaths } from '../../../features/commands/recorded-secrets.js';
 import { inputReader, type ReadInput } from '../../protocol/command-input.js';
 import { CONFIRM, type WireCommand } from '../../protocol/commands.js';
 import { digestOfInput } from '../../protocol/definitions.js';
@@ -27,7 +26,6 @@ export class ServedCommand {
   readonly hasSecrets: boolean;
   /** True if the command declares personal fields. Refusals then omit input values, which erasure could not find. */
   readonly hasPersonalFields: boolean;
-  readonly recorded: RecordedPaths;
   readonly #readers = new Map<number, ReadInput>();
   /** By older version, the conversion of a checked input to the current one. */
   readonly #upcasts = new Map<number, ReadInput>();
@@ -51,7 +49,6 @@ export class ServedCommand {
     const { omit = [], personal = [] } = definition.options as CommandRecordingOptions<unknown>;
     this.hasSecrets = !Array.isArray(omit) || omit.length > 0;
     this.hasPersonalFields = !Array.isArray(personal) || personal.length > 0;
-    this.recorded = recordedPaths(name, definition);
     this.digest = digestOfInput(definition);
     this.#readers.set(version, inputReader(definition));
     // An upcast returns what a handler gets, so the schema does not run on it.

@@ -138,39 +138,6 @@ describe('a hidden field in the rows of topN', () => {
   });
 });
 
-describe('the warning HiddenFieldCopied', () => {
-  const byUser = { read: true, hide: () => ['cost'] };
-
-  it.each([
-    ['no hide', { ...hiding, top: { read: true } }, "add 'row.cost'"],
-    ['another field', { ...hiding, top: { read: true, hide: ['row.id'] } }, "add 'row.cost'"],
-    ['a function for the source', { cards: byUser, top: { read: true } }, "add 'row.cost'"],
-    ['a field of by', { cards: { read: true, hide: ['team'] }, top: { read: true, hide: ['row'] } }, '`by`'],
-  ])('is given once with %s', async (_, access, remedy) => {
-    const { handler, errors } = setUp(access);
-    for (let i = 0; i < 2; i++) await handler.readAs(user, query('top'));
-    expect(errors).toMatchObject([{ reason: 'HiddenFieldCopied', message: expect.stringContaining(remedy) }]);
-  });
-
-  it('needs no request if the rules are constant', async () => {
-    const { errors } = setUp({ ...hiding, top: { read: true } });
-    await expect.poll(() => errors).toMatchObject([{ reason: 'HiddenFieldCopied', table: 'top' }]);
-  });
-
-  it.each([
-    hiding.top,
-    { read: true, hide: ['row'] },
-    { read: true, hide: [] },
-    { read: true, hide: () => ['row.cost'] },
-    { read: false },
-    { read: () => false },
-  ])('is not given with %o', async (rule) => {
-    const { handler, errors } = setUp({ cards: byUser, top: rule });
-    await handler.readAs(user, query('top'));
-    expect(errors).toEqual([]);
-  });
-});
-
 describe('a rename in the source of topN', () => {
   function release(names: { group: string; text: string; cost: string }, fields: object = {}) {
     const { group, text, cost } = names;

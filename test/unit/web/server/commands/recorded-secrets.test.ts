@@ -1,43 +1,63 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
+import * as z from 'zod';
 
-import { command, servedBank } from '../../../../support/servers/served-bank.js';
+import { createStore } from '../../../../../src/entries/index.js';
+import { bankTables, command, servedBank } from '../../../../support/servers/served-bank.js';
 
-async function warningsOf(input: unknown, options: object = {}, record = true, codec: t.Mixed = t.unknown) {
-  const { post, errors } = servedBank({
-    commands: { act: command(codec, () => {}, { allow: true, ...options }) },
-    record,
-  });
-  await post({ commands: ['1', '2'].map((id) => ({ id, name: 'act', input })) });
-  return errors;
-}
+const commandsWith = (schema: object, options: object = {}) => ({
+  act: command(schema as t.Mixed, () => {}, { allow: true, ...options }),
+});
 
-describe('a recorded input', () => {
+const text = z.string();
+const Login = t.strict({ token: t.string });
+const Numbered = t.strict({ number: t.string });
+const Tree: t.Mixed = t.recursion('Tree', () => t.strict({ token: t.string, children: t.array(Tree) }));
+
+describe.each([
+  ['serve', (commands: object, record: boolean) => servedBank({ commands, record })],
+  ['a store', (commands: object, record: boolean) => createStore({ tables: bankTables, commands, record } as never)],
+])('%s with `record`', (_title, open) => {
+  const start = (commands: object, record = true) => open(commands, record);
+
   it.each([
-    ['password', { password: 'hunter2' }],
-    ['users.newPassword', { users: [{ newPassword: 'hunter2' }] }],
-    ['a.b.api_key', { a: { b: { api_key: 'hunter2' } } }],
-    ['card.number', { card: { number: 'hunter2' } }],
-    ['refreshToken', { refreshToken: 'hunter2' }],
-    ['pin', { pin: 1234 }],
-  ])('with the field %s is reported once, without its value', async (path, input) => {
-    const errors = await warningsOf(input);
-    const message = expect.stringContaining(`omit: ["${path}"]`) as unknown;
-    expect(errors).toMatchObject([{ reason: 'SecretRecorded', path: 'commands.act', message }]);
-    expect(String(errors[0])).not.toContain('hunter2');
+    [['password'], z.object({ name: text, password: text.optional() })],
+    [['users.newPassword'], z.object({ users: z.array(z.object({ newPassword: text.nullable() })) })],
+    [['a.b.api_key'], z.object({ a: z.object({ b: z.object({ api_key: z.unknown() }) }) })],
+    [['card.number'], t.strict({ order: Numbered, invoice: Numbered, card: Numbered })],
+    [['pin'], z.union([z.object({ kind: z.literal('a') }), z.object({ kind: z.literal('b'), pin: z.int() })])],
+    [['logins.*.token'], t.strict({ logins: t.record(t.string, Login) })],
+    [['pair.token'], t.strict({ pair: t.tuple([t.number, Login]) })],
+    [['a.token', 'b.token'], t.strict({ a: Login, b: Login })],
+    [['password.old', 'password.next'], z.object({ password: z.object({ old: text, next: text }) })],
+  ])('refuses a schema with %j until an option lists it', (paths, schema) => {
+    const message = expect.stringContaining(JSON.stringify(paths)) as unknown;
+    const refusal = expect.objectContaining({ code: 'DefinitionInvalid', path: 'commands.act', message }) as Error;
+    expect(() => start(commandsWith(schema))).toThrow(refusal);
+    expect(() => start(commandsWith(schema, { recorded: [...paths.slice(1), 'other'] }))).toThrow(paths[0]);
+    for (const options of [{ omit: paths }, { recorded: paths }, { omit: true }, { omit: ['*'] }])
+      start(commandsWith(schema, options));
+    start(commandsWith(schema), false);
   });
 
-  it('is not reported for similar names', async () => {
-    const input = { hasPassword: true, passwordChangedAt: 1, maxTokens: 5, pageToken: 'a', spin: 1, secretary: 'b' };
-    expect(await warningsOf(input)).toEqual([]);
+  it('refuses a recursive schema until the recursive field is listed', () => {
+    expect(() => start(commandsWith(Tree, { omit: ['token', 'children.token'] }))).toThrow('children.children.token');
+    start(commandsWith(Tree, { omit: ['token', 'children'] }));
   });
 
-  it('is not reported if the field is listed in `omit` or `recorded`, or if recording is off', async () => {
-    const input = { logins: { a: { token: 'x' } } };
-    const codec = t.strict({ logins: t.record(t.string, t.strict({ token: t.string })) });
-    expect(await warningsOf(input, { omit: ['logins.*.token'] }, true, codec)).toEqual([]);
-    expect(await warningsOf(input, { recorded: ['logins.*.token'] })).toEqual([]);
-    expect(await warningsOf(input, {}, false)).toEqual([]);
-    expect(await warningsOf(input, { recorded: ['token'] })).toHaveLength(1);
+  it('accepts similar names, flags and literals', () => {
+    const similar = { passwordChangedAt: z.int(), maxTokens: z.int(), pageToken: text, spin: text, secretary: text };
+    const schema = z.object({ ...similar, hasPassword: z.boolean(), token: z.enum(['cat', 'hat']) });
+    expect(() => start(commandsWith(schema))).not.toThrow();
   });
+
+  it('refuses a `recorded` that is not a list', () => {
+    expect(() => start(commandsWith(Login, { recorded: 'token' }))).toThrow('commands.act.recorded');
+  });
+});
+
+it('never checks an input', async () => {
+  const { post, errors } = servedBank({ commands: commandsWith(t.record(t.string, t.string)), record: true });
+  const { body } = await post({ id: '1', name: 'act', input: { password: 'a word of a glossary' } });
+  expect([body.status, errors]).toEqual(['accepted', []]);
 });

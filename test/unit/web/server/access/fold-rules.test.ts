@@ -1,0 +1,78 @@
+import { describe, expect, it } from 'vitest';
+import * as z from 'zod';
+
+import { count, groupBy, join, max, sum, topN } from '../../../../../src/entries/folds.js';
+import { createStore, table } from '../../../../../src/entries/index.js';
+import { serve } from '../../../../../src/entries/server.js';
+
+const deals = table(z.object({ id: z.string(), team: z.string(), value: z.int(), margin: z.int() }), {
+  primaryKey: 'id',
+  indexes: { byValue: ['value'], byTeam: ['team'] },
+});
+const teams = table(z.object({ id: z.string(), budget: z.int() }), { primaryKey: 'id' });
+const of = { deals };
+const sums = groupBy({ name: 'sums', of, by: 'team', measures: { n: sum('margin') }, indexes: { byN: ['n'] } });
+const values = groupBy({ name: 'values', of, by: 'team', measures: { n: sum('value') }, indexes: { byN: ['n'] } });
+const projections = [
+  sums,
+  values,
+  topN({ name: 'best', of, index: 'byValue', n: 3 }),
+  groupBy({ name: 'margins', of, by: 'margin', measures: { n: count() } }),
+  groupBy({ name: 'highest', of, by: 'team', measures: { n: max('margin') } }),
+  groupBy({ name: 'ids', of, by: 'id', measures: { n: count() } }),
+  topN({ name: 'bestSums', of: { sums: sums.tables.sums }, index: 'byN', n: 1 }),
+  topN({ name: 'bestValues', of: { values: values.tables.values }, index: 'byN', n: 1 }),
+  join({
+    name: 'pairs',
+    left: of,
+    right: { teams },
+    on: ['byTeam', 'primaryKey'],
+    row: z.object({ id: z.string(), n: z.int() }),
+    primaryKey: 'id',
+    select: ({ id, margin }, { budget }) => ({ id, n: margin + budget }),
+  }),
+];
+
+function serving(access: object) {
+  const store = createStore({ tables: { deals, teams }, projections });
+  return () => serve(store, { authenticate: () => undefined, access }).close();
+}
+
+const open = { read: true };
+const hiding = (hide: unknown) => ({ read: true, hide });
+const margin = { deals: hiding(['margin']) };
+
+describe('the rule of a built-in fold', () => {
+  it.each([
+    ['best', 'deals', margin],
+    ['margins', 'deals', margin],
+    ['sums', 'deals', margin],
+    ['sums.groups', 'deals', margin],
+    ['highest', 'deals', margin],
+    ['highest.margin', 'deals', margin],
+    ['pairs', 'deals', margin],
+    ['pairs', 'teams', { teams: hiding(['budget']) }],
+    ['best', 'deals', { deals: { read: false, hide: ['margin'] } }],
+    ['values', 'deals', { deals: hiding(() => []) }],
+    ['bestSums', 'deals', margin],
+    ['bestSums', 'deals', { ...margin, sums: { read: () => false, hide: [] } }],
+    ['bestValues', 'values', { values: hiding(['n']) }],
+  ])('must have hide for %s, which may show hidden fields of %s (%#)', (fold, source, access) => {
+    const message = expect.stringContaining(`hidden in ${source}.`) as unknown;
+    const refusal = expect.objectContaining({ reason: 'RuleInvalid', path: `access.${fold}`, message }) as Error;
+    for (const rule of [open, { read: () => true }]) expect(serving({ ...access, [fold]: rule })).toThrow(refusal);
+    for (const rule of [hiding([]), hiding(() => []), { read: false }])
+      expect(serving({ ...access, [fold]: rule })).not.toThrow();
+  });
+
+  it.each([
+    ['values', margin],
+    ['bestValues', margin],
+    ['ids', { deals: hiding(() => ['margin']) }],
+    ['best', { deals: hiding([]) }],
+    ['best', {}],
+    ['pairs', { deals: open, teams: open }],
+  ])('needs no hide for %s, which reads no hidden field (%#)', (fold, access) => {
+    expect(serving({ ...access, [fold]: open })).not.toThrow();
+  });
+});
