@@ -45,7 +45,11 @@ export interface Catalog {
   has(name: string): Promise<boolean>;
   /** The names above `after`, in the order of their UTF-8 bytes. */
   list(after: string): AsyncIterable<string>;
-  /** Returns false if the store exists. @throws (rejects) `LogLocked` while one of this name is being deleted */
+  /**
+   * Returns false if the store exists.
+   *
+   * @throws (rejects) `LogLocked` while one of this name is being deleted, and the reason `StoreDeleted` ever after
+   */
   create(name: string): Promise<boolean>;
   /**
    * Records that this process opens a store, or says where to forward its requests. Claiming it again replaces the

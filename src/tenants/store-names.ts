@@ -20,8 +20,13 @@ export function notFoundError(name: string): MemoirError {
   return new MemoirError('OptionInvalid', message, { reason: 'StoreNotFound' });
 }
 
+export function deletedError(name: string): MemoirError {
+  const message = `the store ${show(name)} was deleted: choose another name, or bring it back with import`;
+  return new MemoirError('OptionInvalid', message, { reason: 'StoreDeleted' });
+}
+
 export function beingDeletedError(name: string): MemoirError {
-  const message = `the store ${show(name)} is being deleted: its data and its name are freed when nobody uses it`;
+  const message = `the store ${show(name)} is being deleted: its data are removed when nobody uses it`;
   return new MemoirError('LogLocked', message);
 }
 

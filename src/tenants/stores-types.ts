@@ -80,7 +80,7 @@ export type ReadOnlyStores<Store> = Omit<Stores<Store>, 'create' | 'delete' | 'i
 
 /** Options of `use` and `hold`. */
 export interface UseOptions {
-  /** Creates the store if it does not exist. Default: false. */
+  /** Creates the store if it does not exist, as `create` does. Default: false. */
   readonly create?: boolean;
 }
 
@@ -124,14 +124,19 @@ export interface Stores<Store> extends AsyncDisposable {
   use<A>(name: string, work: (store: Store) => A, options?: UseOptions): Promise<Awaited<A>>;
   /** As `use`, for work that is not one function, such as a subscription. */
   hold(name: string, options?: UseOptions): Promise<StoreHold<Store>>;
-  /** Creates an empty store, without opening it. Returns false if it exists. */
+  /**
+   * Creates an empty store, without opening it. Returns false if it exists.
+   *
+   * @throws (rejects) `OptionInvalid` with the reason `StoreDeleted` for the name of a deleted store
+   */
   create(name: string): Promise<boolean>;
   has(name: string): Promise<boolean>;
   /** The names of all stores, or of those above `after`, in the order of their code points. Opens none. */
   list(options?: { readonly after?: string | undefined }): AsyncIterable<string>;
   /**
    * Deletes a store with its whole history. New callers are refused at once, and the data are removed when the present
-   * callers in all processes have finished. Returns false if there is no such store.
+   * callers in all processes have finished. Returns false if there is no such store. The catalog keeps the name, and
+   * only `import` can use it again, so that the store's clients cannot reach a new one.
    *
    * @throws (rejects) `LogLocked` if it is still in use after 30 seconds; it is then removed as soon as that ends
    */

@@ -5,6 +5,7 @@
 //   left/<name>.<n>      it must wake up when a release after the n-th runs
 //   releases/<n>         the n-th record about releases
 //   deleted/<name>       the store is deleted; this file is removed after its folder
+//   tombstones/<name>    a store of this name was deleted, so only an import can create it
 //   imports/             copies that are not stores yet
 //   replacements/<name>/ a complete import; the store counts as deleted until this folder has taken its place
 //   jobs/<job>           the progress of a `forEach`
@@ -23,11 +24,11 @@ import { getOrInsert } from '../../platform/collections/maps.js';
 import { SerialQueue } from '../../platform/async/serial-queue.js';
 import type { Catalog, Claim, PollRequest, PollResult, ReleaseRecords } from '../catalog.js';
 import type { JobRecords } from '../fleet/fleet-types.js';
-import { beingDeletedError, beingReplacedError } from '../store-names.js';
+import { beingDeletedError, beingReplacedError, deletedError } from '../store-names.js';
 import { FolderCopies } from './folder-copies.js';
 import { folderJobs } from './folder-jobs.js';
 import { toFileName } from './folder-names.js';
-import { isFolder, listStores, namesIn, type RootFolder } from './folder-reader.js';
+import { isFolder, listStores, namesIn, statIfExists, type RootFolder } from './folder-reader.js';
 import { folderReleases } from './folder-releases.js';
 import { removeFolder } from './remove-folder.js';
 import { WakeFiles } from './wake-files.js';
@@ -104,6 +105,7 @@ export class FolderCatalog implements Catalog {
         if (replace) await this.#markReplaced(name, imported!);
         return replace;
       }
+      if (imported === undefined && (await this.#hasTombstone(name))) throw deletedError(name);
       if (imported === undefined) await mkdir(this.#pathOf('stores', name), FOLDER_MODE);
       else {
         await this.#wakeFiles.set(name, 0);
@@ -208,13 +210,29 @@ export class FolderCatalog implements Catalog {
   async #purge(name: string): Promise<boolean> {
     if (this.#claimed.has(name) || this.copies.isExporting(name)) return false;
     for (const files of [this.#wakeFiles, this.#leftFiles]) await files.set(name, Infinity);
-    for (const part of ['stores', 'deleted']) {
-      await removeFolder(this.#pathOf(part, name));
-      await this.#disk.syncDir(this.#pathOf(part));
-    }
-    if (await this.#hasReplacement(name)) await this.#installReplacement(name);
+    const isReplaced = await this.#hasReplacement(name);
+    await this.#remove('stores', name);
+    // The data have made room on a full disk, and the file in `deleted` stays until the tombstone is durable.
+    if (!isReplaced) await this.#addTombstone(name);
+    await this.#remove('deleted', name);
+    if (isReplaced) await this.#installReplacement(name);
     else this.#deleted.delete(name);
     return true;
+  }
+
+  async #remove(part: string, name: string): Promise<void> {
+    await removeFolder(this.#pathOf(part, name));
+    await this.#disk.syncDir(this.#pathOf(part));
+  }
+
+  async #addTombstone(name: string): Promise<void> {
+    await this.#disk.makeDir(this.#pathOf('tombstones'));
+    await writeFile(this.#pathOf('tombstones', name), '', { mode: FILE_MODE });
+    await this.#disk.syncDir(this.#pathOf('tombstones'));
+  }
+
+  async #hasTombstone(name: string): Promise<boolean> {
+    return (await statIfExists(this.#pathOf('tombstones', name))) !== undefined;
   }
 
   async #installReplacement(name: string): Promise<void> {

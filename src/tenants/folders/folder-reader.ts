@@ -1,3 +1,4 @@
+import type { Stats } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { FileLogPlan } from '../../storage/file/file-log.js';
@@ -52,10 +53,14 @@ export async function namesIn(root: string, part: string): Promise<readonly stri
 }
 
 export async function isFolder(path: string): Promise<boolean> {
+  return (await statIfExists(path))?.isDirectory() === true;
+}
+
+export async function statIfExists(path: string): Promise<Stats | undefined> {
   try {
-    return (await stat(path)).isDirectory();
+    return await stat(path);
   } catch (error) {
-    if (hasCode(error, 'ENOENT')) return false;
+    if (hasCode(error, 'ENOENT')) return undefined;
     throw error;
   }
 }

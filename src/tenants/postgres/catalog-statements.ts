@@ -9,11 +9,14 @@
 //   the release that has left it, so that a newer one finds its work as a range.
 // - A store that is being replaced is marked as deleted, and has a value in the log `<fleet>/replacements`, which maps
 //   the name of its log to that of the new one. One transaction writes both, and one statement removes both.
+// - A deleted store has a value in the log `<fleet>/tombstones`, from the statement that marks it, for ever. `create`
+//   also looks for the store's row, so that it inserts nothing if the deletion happens after its snapshot was taken.
 // - A time of null means never: `least` ignores null ("Conditional Expressions" in PostgreSQL's manual).
 
 import type { CatalogTables } from './catalog-tables.js';
 
 const NAMED = 's.fleet = $1 and s.name = $2';
+const TOMBSTONES = `$1 || '/tombstones'`;
 const STORE_OF_LEFT = `substr(name, ${leftPrefix(0).length + 1})`;
 
 /** Unless a statement says otherwise, $1 is the fleet, and $2 the name of a store. */
@@ -21,6 +24,7 @@ export function catalogStatements(tables: CatalogTables) {
   const { stores, processes } = tables;
   const liveGuests = `array(select id from ${processes} where id = any (s.guests))`;
   const isClosed = `s.owner is null and (s.guests = '{}' or ${liveGuests} = '{}')`;
+  const findTombstone = `select 1 from ${tables.values} where log = ${TOMBSTONES} and name = $2`;
   /** $3 is the lease. Its row is locked, so that it cannot end between this check and that of the foreign key. */
   const claim = (condition: string): string => `update ${stores} s set
       owner = coalesce(owner, $3), wake_at = 0,
@@ -35,7 +39,10 @@ export function catalogStatements(tables: CatalogTables) {
     find: `select is_deleted, owner, address, expires < clock_timestamp(), log
       from ${stores} s left join ${processes} p on p.id = owner where ${NAMED}`,
     list: `select name from ${stores} where fleet = $1 and name > $2 and not is_deleted order by name limit 1000`,
-    create: `insert into ${stores} (fleet, name, log) values ($1, $2, $3) on conflict do nothing returning 1`,
+    create: `insert into ${stores} (fleet, name, log) select $1::text, $2::text, $3::text
+      where not exists (${findTombstone}) and not exists (select from ${stores} s where ${NAMED})
+      on conflict do nothing returning 1`,
+    findTombstone,
     /** $4 is an existing owner under which this process agrees to be a guest. */
     claim: claim('(owner is null or owner in ($3, $4))'),
     claimDue: claim(`${isClosed} and wake_at <= $4`),
@@ -67,7 +74,8 @@ export function catalogStatements(tables: CatalogTables) {
 function deletionStatements({ stores, blocks, values }: CatalogTables, isClosed: string) {
   const replacements = `$1 || '/replacements'`;
   return {
-    markDeleted: `update ${stores} s set is_deleted = true where ${NAMED} and log = $3`,
+    markDeleted: `with marked as (update ${stores} s set is_deleted = true where ${NAMED} and log = $3 returning name)
+      insert into ${values} (log, name, value) select ${TOMBSTONES}, name, '' from marked on conflict do nothing`,
     /** $3 is the new log. */
     markReplaced: `with marked as (
         update ${stores} s set is_deleted = true where ${NAMED} and not is_deleted returning log)

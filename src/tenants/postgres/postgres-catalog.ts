@@ -4,7 +4,7 @@ import { platform } from '../../platform/platform.js';
 import type { Catalog, Claim, Elsewhere, Forwarding, PollRequest, PollResult, ReleaseRecords } from '../catalog.js';
 import type { JobRecords, StoreCopies } from '../fleet/fleet-types.js';
 import { WAKE_AHEAD_MS } from '../resident-store.js';
-import { beingDeletedError, beingReplacedError } from '../store-names.js';
+import { beingDeletedError, beingReplacedError, deletedError } from '../store-names.js';
 import { catalogStatements, leftPrefix } from './catalog-statements.js';
 import { postgresJobs } from './postgres-jobs.js';
 import { postgresReleases } from './postgres-releases.js';
@@ -79,6 +79,8 @@ export class PostgresCatalog implements Catalog {
       const found = await this.#find(name);
       // An attempt whose answer was lost may have created the store.
       if (found?.isDeleted === false) return found.log === log;
+      if (found === undefined && (await this.#query(this.#sql.findTombstone, name)).length > 0)
+        throw deletedError(name);
       if (!(await this.purge(name))) throw beingDeletedError(name);
     }
     return true;

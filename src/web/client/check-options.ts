@@ -17,6 +17,7 @@ const OPTIONS: Readonly<Record<string, readonly [string, (value: unknown) => boo
   store: ['a name', (name) => typeof name === 'string' && /^[^\p{Cc}\p{Cs}]+$/u.test(name)],
   lingerMs: ['a number of milliseconds', (ms) => typeof ms === 'number' && ms >= 0 && ms < 2 ** 31],
   mode: ["'development' or 'production'", (mode) => mode === 'development' || mode === 'production'],
+  onUnassigned: ['a function', isFunction],
   onError: ['a function', isFunction],
 };
 

@@ -13,12 +13,18 @@ export interface ConnectOptions<S extends Tables, C, U extends User = User> {
   /** Where the handler of `serve` is mounted, such as `/api`. */
   readonly url: string | URL;
   /**
-   * The name of the store, if the server has many. The server refuses requests for which its `storeOf` finds another
-   * one. If a release adds this option, the commands that earlier releases have stored stay unsent, with the warning
-   * `CommandsHeld`. A second client without it sends them. Default: none, so the client follows its user to other
-   * stores, and commands wait for the one they were made in.
+   * The name of the store. A server with many stores requires it, even if the `url` has the name too, and refuses
+   * requests for which its `storeOf` finds another one. To change stores, close the client and connect another.
+   * Default: none.
    */
   readonly store?: string | undefined;
+  /**
+   * Gets the commands that a client without `store` has left in `storage`, if they name no store. Return `send` to run
+   * them in this client's store, `discard` to delete them, or `keep` to decide on a later page. Some may have run
+   * already: `send` does not repeat them in the same store, but `run` would. Default: none, so they are kept, with
+   * the warning `CommandsHeld`.
+   */
+  readonly onUnassigned?: (commands: readonly WaitingCommand[]) => Assignment | Promise<Assignment>;
   /** The tables that the server has, or some of them. */
   readonly tables: S;
   /** The commands that `run` can call, by name: the same definitions as on the server. Default: none. */
@@ -60,6 +66,8 @@ export interface ConnectOptions<S extends Tables, C, U extends User = User> {
    */
   readonly onError?: (error: unknown) => void;
 }
+
+type Assignment = 'send' | 'discard' | 'keep';
 
 type HeaderFields = Readonly<Record<string, string>>;
 
@@ -136,6 +144,7 @@ export interface ClientStatus {
    * - a table that it queries was dropped, or has a new `migrate` step;
    * - it would get a value that its own type lacks, such as a new enum value;
    * - the server does not know its command, or has no upcast for it;
+   * - the server has many stores, and the client lacks the option `store`;
    * - the server has refused a request as too new for ten minutes, as after a rollback.
    *
    * Ask the user before you reload: during a deploy, even a fresh page can reach an old server. The `relations` of a

@@ -19,9 +19,7 @@ import { ClientDefinitions } from './network/client-definitions.js';
 import type { ClientStatus, ConnectOptions, ServerQueryOptions, Synced, SyncedHistory } from './client-types.js';
 import { CommandQueue } from './queue/command-queue.js';
 import { Confirmer } from './queue/confirmer.js';
-import { CurrentStore } from './current-store.js';
 import { warnOfDroppedFields } from './queue/dropped-fields.js';
-import { isForeign } from './queue/origin.js';
 import { nameTargets } from './queue/undo-targets.js';
 import { liveHistory } from './network/live-history.js';
 import { LiveValue } from './live-value.js';
@@ -32,10 +30,9 @@ import { ClientReplica } from './local/replica.js';
 import { reportError } from './report-error.js';
 import { Sender } from './queue/sender.js';
 import { ServerReads } from './network/server-reads.js';
-import type { ServerState } from './local/server-state.js';
 import { ClientStorage } from './storage/storage.js';
-import { warnOfStranded } from './storage/stranded-commands.js';
-import { isDeleted } from './storage/stored-content.js';
+import { isDeleted, type StoredState } from './storage/stored-content.js';
+import { UnnamedStorage } from './storage/unnamed-storage.js';
 import { usablePart } from './storage/usable-part.js';
 import { statusOf } from './status.js';
 import { Subscriptions } from './subscriptions.js';
@@ -52,7 +49,6 @@ export class SyncedClient {
   readonly #commands: ClientCommands;
   readonly #queue = new CommandQueue();
   readonly #replica: ClientReplica;
-  readonly #current: CurrentStore;
   readonly #subscriptions: Subscriptions;
   readonly #storage: ClientStorage | undefined;
   readonly #receiver: Receiver;
@@ -65,6 +61,7 @@ export class SyncedClient {
   #queryBuilder: UntypedQueryBuilder | undefined;
   #connection: ClientStatus['connection'] = 'connecting';
   #isPaused = false;
+  #hasReportedNoName = false;
   #isPublishing = false;
   #isPublishDue = false;
   #closed: Promise<void> | undefined;
@@ -74,7 +71,7 @@ export class SyncedClient {
     this.#tables = tables;
     const onError = (this.#onError = (error: unknown) => void detached(() => reportError(error, options.onError)));
     this.#warn = warnOnce(onError).warn;
-    const post = poster(options, onError, (store, path) => this.#current.noteAnswer(store, path === 'sync'));
+    const post = poster(options, onError);
     const queue = this.#queue;
     const commands = (this.#commands = new ClientCommands((options.commands ?? {}) as Commands<Tables>, user));
     const replica = (this.#replica = new ClientReplica({
@@ -83,7 +80,6 @@ export class SyncedClient {
       commands,
       selectionOf: (query) => this.#subscriptions.selectionOf(query),
     }));
-    this.#current = this.#createCurrentStore(options);
     const definitions = (this.#definitions = new ClientDefinitions(tables, post));
     const subscriptions = (this.#subscriptions = new Subscriptions(replica.local, {
       lingerMs,
@@ -150,7 +146,7 @@ export class SyncedClient {
   run(name: string, input: unknown): Promise<unknown> {
     return new Promise((resolve, reject) => {
       if (this.#closed !== undefined) throw closedError();
-      const made = { ...this.#commands.prepare(name, input), at: Date.now(), madeIn: this.#current.origin };
+      const made = { ...this.#commands.prepare(name, input), at: Date.now() };
       const command = this.#queue.add(made, { resolve, reject });
       if (isUndo(name)) this.#nameTargets();
       this.#storage?.add(command);
@@ -206,7 +202,6 @@ export class SyncedClient {
     if (!this.#isPaused) this.#confirmer.confirm();
     this.disconnect();
     this.#subscriptions.close();
-    this.#current.stopHiding();
     this.#queue.close(closedError());
     return this.#closed;
   }
@@ -219,27 +214,11 @@ export class SyncedClient {
     return (this.#queryBuilder ??= queryOn(this.#tables) as UntypedQueryBuilder);
   }
 
-  #createCurrentStore({ store }: AnyOptions): CurrentStore {
-    const parts = {
-      queue: this.#queue,
-      replica: this.#replica,
-      warn: this.#warn,
-      onAssigned: () => void this.#storage?.syncQueue(),
-      onChange: () => {
-        this.#sender.loop.wake();
-        this.#publish();
-      },
-      onLeft: () => void (this.#isPaused || this.#receiver.restart()),
-    };
-    return new CurrentStore(parts, store !== undefined);
-  }
-
   #createSender(post: Post): Sender {
     return new Sender({
       queue: this.#queue,
       commands: this.#commands,
       storage: this.#storage,
-      current: this.#current,
       post,
       confirmer: this.#confirmer,
       position: () => this.#replica.state?.position,
@@ -256,10 +235,11 @@ export class SyncedClient {
   }
 
   #openStorage(options: AnyOptions): ClientStorage | undefined {
-    const { storage: name, user, store } = options;
+    const { storage: name, user, store, onUnassigned } = options;
     if (name === undefined || (isRelativeOnServer(options) && !('indexedDB' in globalThis))) return undefined;
-    if (store !== undefined) warnOfStranded(name, store, String(user.id), this.#warn).catch(this.#onError);
-    return new ClientStorage(store === undefined ? name : [name, store], String(user.id), {
+    const id = String(user.id);
+    return new ClientStorage(store === undefined ? name : [name, store], id, {
+      unnamed: store === undefined ? undefined : new UnnamedStorage(name, store, id, onUnassigned, this.#warn),
       queue: this.#queue,
       source: this.#replica,
       restore: (state, rows) => this.#restore(state, rows),
@@ -301,9 +281,8 @@ export class SyncedClient {
     });
   }
 
-  #restore(stored: ServerState, storedRows: ServerRows): void {
-    if (this.#closed !== undefined) return;
-    if (!isDeleted(stored) || stored.store !== undefined) this.#current.restore(stored);
+  #restore(stored: StoredState, storedRows: ServerRows): void {
+    if (this.#closed !== undefined || stored.store !== undefined) return;
     // Ignore the stored state if the server has already sent one, or has refused the store.
     if (isDeleted(stored) || (this.#replica.state ?? this.#receiver.noStore) !== undefined) return;
     const subscriptions = this.#subscriptions;
@@ -324,8 +303,11 @@ export class SyncedClient {
     if (isOnline) this.#reads.see(this.#replica.state!.position, this.status.noStore !== undefined);
     if (isOnline && this.#connection !== 'online') this.#sender.loop.hurry();
     this.#connection = isOnline ? 'online' : 'offline';
-    if (isOnline) this.#current.noteState();
-    else this.#current.noteFailure();
+    const { problem } = this.#receiver.loop;
+    if (problem?.reason === 'ClientTooOld' && problem.path === 'store' && !this.#hasReportedNoName) {
+      this.#hasReportedNoName = true;
+      this.#onError(new ServerError(problem));
+    }
     this.#publish();
   }
 
@@ -337,8 +319,7 @@ export class SyncedClient {
 
   #nameTargets(): boolean {
     const { all, client } = this.#queue;
-    const commands = all.filter(({ madeIn }) => !isForeign(madeIn, this.#replica.place));
-    return nameTargets(commands, client, (name) => this.#commands.isUndoable(name));
+    return nameTargets(all, client, (name) => this.#commands.isUndoable(name));
   }
 
   #onCommandsChanged(): void {
@@ -363,8 +344,7 @@ export class SyncedClient {
         const status = this.#currentStatus();
         // Set the status first, since a query's subscriber may read `status.position`.
         this.#statuses.value = status;
-        if (this.#current.hidesRows) this.#subscriptions.publish(this.#replica.blank, undefined);
-        else this.#subscriptions.publish(this.#replica.local, this.#replica.state);
+        this.#subscriptions.publish(this.#replica.local, this.#replica.state);
         // Resolve accepted commands now: no state that includes them will arrive before the reload.
         if (status.needs === 'reload') this.#queue.resolveAccepted();
         this.#statuses.next(status);

@@ -33,8 +33,6 @@ export interface CommandsRequest {
   readonly confirmed?: number;
   /** The id of the user who issued the commands. If a different user is logged in, none of the commands runs. */
   readonly user?: string | number;
-  /** The lineage of the commands' store, if its name is unknown. A server with many stores refuses any other. */
-  readonly lineage?: string;
   /** For each command name, a digest of the client's input definition, which the server compares with its own. */
   readonly definitions?: Readonly<Record<string, string>>;
   readonly commands: readonly WireCommand[];

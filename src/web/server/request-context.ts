@@ -1,5 +1,6 @@
 import { platform, type Steps } from '../../core/facade.js';
 import type { User } from '../../features/sessions/caller.js';
+import { STORE_HEADER } from '../protocol/store-header.js';
 import type { Incoming } from './http/exchange.js';
 import { readJson } from './http/json-body.js';
 import { badRequest, ProblemError } from './http/problems.js';
@@ -8,6 +9,7 @@ import type { Limits } from './limits.js';
 import { loginExpired, type CheckedLogin } from './login.js';
 import type { Charge, MemoryAccount } from './resources/memory-account.js';
 import type { Scheduler } from './resources/scheduler.js';
+import { unnamedStoreError } from './tenants/store-problems.js';
 import { startBackgroundTimer } from './timer.js';
 
 export interface RequestParts {
@@ -127,8 +129,14 @@ export class RequestContext {
     return charge.share(this);
   }
 
-  /** Refuses a request that was made for another user than the one who is logged in. */
-  checkUser(id: unknown): void {
+  /**
+   * Refuses a request that was made for another user than the one who is logged in. With many stores, it also refuses
+   * memoir's client without the option `store`. A name in the path is not enough: the client's storage is not kept by
+   * path, so tabs of different stores would share one queue.
+   */
+  checkCaller(id: unknown, isClient: boolean): void {
+    if (isClient && this.storeName !== undefined && this.incoming.header(STORE_HEADER) === undefined)
+      throw unnamedStoreError();
     if (id === undefined) return;
     if (typeof id !== 'string' && typeof id !== 'number') throw badRequest('user', 'must be the id of a user');
     if (String(id) === String(this.user.id)) return;

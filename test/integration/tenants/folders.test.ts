@@ -1,11 +1,13 @@
-import { readdirSync, writeFileSync } from 'node:fs';
+import { cpSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
+import { fileLog } from 'memoir/log/file';
 import { fileLogs } from 'memoir/stores';
 import { expect, it, vi } from 'vitest';
 
 import { POLL_MS, SILENCE_MS } from '../../../src/storage/file/lock/previous-owner.js';
 import { testFolder } from '../../support/folders/temporary-folders.js';
+import { root } from '../../support/repository/repository.js';
 import { openTeams, until } from '../../support/stores/teams.js';
 import { copyFolder } from '../../support/logs/copy-folder.js';
 
@@ -49,7 +51,21 @@ it('completes a deletion that a crash has interrupted', async () => {
   writeFileSync(join(dir, 'deleted/gone'), '');
   const { teams } = await openTeams(logs);
   expect(await teams.has('gone')).toBe(false);
-  await until(() => expect(readdirSync(dir, { recursive: true }).join()).not.toContain('gone'));
+  const traces = () => readdirSync(dir, { recursive: true }).filter((path) => path.includes('gone'));
+  await until(() => expect(traces()).toEqual([join('tombstones', 'gone')]));
+  await expect(teams.create('gone')).rejects.toMatchObject({ reason: 'StoreDeleted' });
+});
+
+it('refuses the name in a stored tombstone, until a restore puts a store there', async () => {
+  const { dir, logs } = await rootWith('other');
+  cpSync(join(root, 'test/golden/deleted-tenant'), dir, { recursive: true });
+  const first = await openTeams(logs);
+  await expect(first.teams.create('Acme')).rejects.toMatchObject({ reason: 'StoreDeleted' });
+  await first.add('acme', '1');
+  const backup = await first.teams.export('acme', join(testFolder(), 'copy'));
+  await first.teams.close();
+  await fileLog({ dir: join(dir, 'stores/%41cme') }).restore(backup.dir);
+  expect(await (await openTeams(logs)).ids('Acme')).toEqual(['1']);
 });
 
 it("waits once for a dead process's lock to expire, not once for each store that it had open", async () => {

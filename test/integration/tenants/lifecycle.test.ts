@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { fileLogs } from 'memoir/stores';
@@ -106,7 +107,7 @@ describe.each([
     await until(() => expect(keys.size).toBe(2));
   });
 
-  it('deletes a store when its callers have left, and frees the name', async () => {
+  it('deletes a store when its callers have left', async () => {
     const { teams, add, ids } = await openTeams(newLogs());
     await add('a', 'old');
     const hold = await teams.hold('a');
@@ -117,8 +118,30 @@ describe.each([
     await hold.store.transact((tx) => tx.notes.delete('old'));
     hold.release();
     expect(await deleted).toBe(true);
-    await add('a', 'new');
-    expect([await teams.use('a', (store) => store.head), await teams.delete('none')]).toEqual([1, false]);
+    expect([await teams.has('a'), await teams.delete('none'), await teams.create('none')]).toEqual([
+      false,
+      false,
+      true,
+    ]);
+  });
+
+  it('gives the name of a deleted store only to an import, also in a later process', async () => {
+    const logs = newLogs();
+    const first = await openTeams(logs);
+    await first.add('ä', 'old');
+    const { dir } = await first.teams.export('ä', join(testFolder(), 'copy'));
+    await first.teams.delete('ä');
+    await first.teams.close();
+    const { teams, add, ids } = await openTeams(logs);
+    const refusal = { code: 'OptionInvalid', reason: 'StoreDeleted' };
+    await expect(teams.import('ä', testFolder())).rejects.toThrow();
+    await expect(teams.create('ä')).rejects.toMatchObject(refusal);
+    await expect(add('ä', 'new')).rejects.toMatchObject(refusal);
+    expect([await teams.has('ä'), await teams.delete('ä'), await teams.create('Ä')]).toEqual([false, false, true]);
+    await teams.import('ä', dir);
+    await add('ä', 'new');
+    expect([await ids('ä'), await teams.create('ä'), await teams.delete('ä')]).toEqual([['new', 'old'], false, true]);
+    await expect(teams.create('ä')).rejects.toMatchObject(refusal);
   });
 
   it('opens a store again that a caller has closed', async () => {

@@ -79,8 +79,20 @@ it('deletes all rows of a store that another process has open', async () => {
     union all select log from memoir_stores) logs where starts_with(log, $1) and log <> $1 || '/releases'`;
   expect((await sql(server.url, rows, [name])).length).toBeGreaterThan(3);
   await b.teams.delete('s');
-  expect([await sql(server.url, rows, [name]), a.errors]).toEqual([[], []]);
+  expect([await sql(server.url, rows, [name]), a.errors]).toEqual([[[`${name}/tombstones`]], []]);
   await expect(a.ids('s')).rejects.toMatchObject({ reason: 'StoreNotFound' });
+  await expect(a.teams.create('s')).rejects.toMatchObject({ reason: 'StoreDeleted' });
+});
+
+it('does not let one process create a store while another deletes it', async () => {
+  const { a, b } = await twoProcesses();
+  for (const store of Array.from({ length: 20 }, (_, i) => `s${i}`)) {
+    await a.teams.create(store);
+    const deleted = a.teams.delete(store);
+    let outcome: unknown = false;
+    while (outcome === false) outcome = await b.teams.create(store).catch(({ reason = false }) => reason);
+    expect([outcome, await deleted, await b.teams.has(store)]).toEqual(['StoreDeleted', true, false]);
+  }
 });
 
 it('takes ownership from a process that was presumed dead, without losing its writes', async () => {

@@ -11,7 +11,6 @@ import { Rejection } from '../../../features/commands/rejection.js';
 import { HAS_ROWS } from '../../protocol/sync.js';
 import type { ClientCommands } from '../queue/client-commands.js';
 import type { CommandQueue, QueuedCommand } from '../queue/command-queue.js';
-import { isForeign, whyHeld, type Place } from '../queue/origin.js';
 import { LocalStore, type ServerRows, type SyncedQueries } from './local-store.js';
 import { NeedsServer } from './local-transaction.js';
 import { includes, type ServerState, type Subscribed } from './server-state.js';
@@ -36,24 +35,11 @@ export class ClientReplica {
   #shown: QueuedCommand[] = [];
   /** Why the last run of a command has had no effect. */
   readonly #reasons = new WeakMap<QueuedCommand, string>();
-  #blank: LocalStore | undefined;
-  /** The store of the last state that `deleteRows` has deleted. */
-  #lastPlace: Place | undefined;
   readonly #tracked = new Set<ServerRows>();
 
   constructor(parts: ReplicaParts) {
     this.#parts = parts;
     this.local = new LocalStore(parts.options, {});
-  }
-
-  /** A store that never has rows. */
-  get blank(): LocalStore {
-    return (this.#blank ??= new LocalStore(this.#parts.options, {}));
-  }
-
-  /** The store whose commands are shown. */
-  get place(): Place | undefined {
-    return this.state ?? this.#lastPlace;
   }
 
   serverRows(): ServerRows {
@@ -62,7 +48,7 @@ export class ClientReplica {
 
   /** Why a command takes effect only when the server has run it, if that is so. */
   needsServer(command: QueuedCommand): string | undefined {
-    return isForeign(command.madeIn, this.place) ? whyHeld(command.madeIn!) : this.#reasons.get(command);
+    return this.#reasons.get(command);
   }
 
   /** Returns a map that gets the present version of each row that the server changes from now on. */
@@ -109,7 +95,6 @@ export class ClientReplica {
     // No state that includes the accepted commands may ever arrive.
     this.#parts.queue.settle(() => true);
     if (this.state !== undefined) {
-      this.#lastPlace = { store: this.state.store, position: this.state.position };
       this.state = undefined;
       this.local.rewind(new Map());
       this.local = new LocalStore(this.#parts.options, this.local.hidden);
@@ -140,23 +125,16 @@ export class ClientReplica {
   /** Call after commands were answered, or have come from other tabs. */
   showCommands(): void {
     const { queue } = this.#parts;
-    queue.settle((command) => isForeign(command.madeIn, this.state) || includes(this.state, command) === true);
+    queue.settle((command) => includes(this.state, command) === true);
     // A state that does not mention this tab predates it, and so cannot include this tab's commands.
     const isIncluded = (command: QueuedCommand) => includes(this.state, command) ?? !queue.isOwn(command);
-    const due = queue.all.filter((command) => this.#belongsHere(command) && !isIncluded(command));
+    const due = queue.all.filter((command) => !isIncluded(command));
     const canContinue = this.#shown.every((command, i) => command === due[i]);
     this.local.store.together(() => {
       if (!canContinue) this.local.rewind(new Map());
       for (const command of due.slice(canContinue ? this.#shown.length : 0)) this.#applyOptimistic(command);
     });
     this.#shown = due;
-  }
-
-  /** True if a command is for the current store. One without an origin, from another open tab, may not be. */
-  #belongsHere(command: QueuedCommand): boolean {
-    const { queue } = this.#parts;
-    if (command.madeIn !== undefined) return !isForeign(command.madeIn, this.place);
-    return this.place?.store === undefined || queue.isOwn(command) || queue.inherited.has(command);
   }
 
   /** If a command fails here, it has no effect, and is still sent: only the server refuses commands. */

@@ -6,8 +6,6 @@ import { idOfRow, type ServerRows } from './local-store.js';
 
 export type Subscribed = Pick<Query, 'key' | 'data'>;
 
-type Named = Pick<ServerState, 'store'>;
-
 /** What the client knows of the server's state, besides its rows. It is stored with them. */
 export interface ServerState extends Omit<SyncStart, 'stream'> {
   /** The id of the stream that sent this state. Absent if memoir 0.3 has stored it. */
@@ -18,8 +16,6 @@ export interface ServerState extends Omit<SyncStart, 'stream'> {
   readonly tables?: string;
   /** The digest of each of those tables. Absent if memoir 0.10 or older has stored the state. */
   readonly digests?: Readonly<Record<string, string>>;
-  /** The name of its store, if the server has chosen that among many. */
-  readonly store?: string | undefined;
   readonly token: string;
   readonly position: Position;
   readonly lastErasure?: number | undefined;
@@ -65,14 +61,9 @@ export function isOlder(position: Position, other: Position | undefined): boolea
   return position.lineage === other?.lineage && position.offset < other.offset;
 }
 
-/** True if two states or origins name different stores. A copy of a store can have the same lineage. */
-export function changesStore(state: Named | undefined, before: Named | undefined): boolean {
-  return state?.store !== undefined && before?.store !== undefined && state.store !== before.store;
-}
-
-/** True if results of the earlier state may still be shown: no erasure, restore or change of store lies between. */
+/** True if results of the earlier state may still be shown: no erasure or restore lies between. */
 export function continues(state: ServerState | undefined, before: ServerState | undefined): boolean {
-  if (state === undefined || before === undefined || changesStore(state, before)) return false;
+  if (state === undefined || before === undefined) return false;
   return state.position.lineage === before.position.lineage && state.lastErasure === before.lastErasure;
 }
 

@@ -3,7 +3,7 @@
 // Invariants:
 // - At most one request is on its way, and a change of the queries never aborts it. The open stream goes on until that
 //   request has changed it, or has brought the first update of a new one.
-// - The client never shows a state that is older than one that it has shown of the same store and lineage.
+// - The client never shows a state that is older than one that it has shown of the same lineage.
 // - A state tells which of the stored commands it includes. So a stream reports on the tabs that have commands in the
 //   queue, and on any other tab of the user whose commands have run lately or run while it is open.
 // - Only an answer to `sync` deletes the rows of a store that is refused, so a late answer cannot delete newer ones.
@@ -15,7 +15,7 @@ import type { ClientStatus } from '../client-types.js';
 import type { CommandQueue } from '../queue/command-queue.js';
 import type { ClientReplica } from '../local/replica.js';
 import { RetryLoop, type Attempt } from './retry-loop.js';
-import { changesStore, isOlder, resumeFrom, type ServerState, type Subscribed } from '../local/server-state.js';
+import { isOlder, resumeFrom, type ServerState, type Subscribed } from '../local/server-state.js';
 import type { ClientStorage } from '../storage/storage.js';
 import { StreamPermit } from './stream-permit.js';
 import type { Subscriptions } from '../subscriptions.js';
@@ -151,7 +151,7 @@ export class Receiver {
     for (; stream.state === undefined && !stream.isChange; heard()) await stream.read();
     this.#sendsResume = true;
     const { state } = stream;
-    if (state && !changesStore(state, base) && isOlder(state.position, base?.position)) throw serverIsBehind();
+    if (state && isOlder(state.position, base?.position)) throw serverIsBehind();
     return true;
   }
 
@@ -216,7 +216,7 @@ export class Receiver {
   /** Applies the received updates, unless the stream is still behind the one that it replaces. */
   #applyReceived(stream: SyncStream, succeeded?: () => void): void {
     const { replica, storage, onChange, onError } = this.#parts;
-    const isRewound = this.#isRewound || changesStore(stream.state, replica.state);
+    const isRewound = this.#isRewound;
     const update = !isRewound && isOlder(stream.state!.position, replica.state?.position) ? undefined : stream.take();
     if (update === undefined) return;
     try {

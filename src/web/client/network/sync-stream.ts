@@ -6,7 +6,7 @@ import type { ClientDefinitions } from './client-definitions.js';
 import type { ServerRows } from '../local/local-store.js';
 import { SILENCE_MS_MAX } from './retry-loop.js';
 import { collectRows, stateAfter, type ServerState, type Subscribed } from '../local/server-state.js';
-import { needOf, ServerError, storeIn } from './transport.js';
+import { needOf, ServerError } from './transport.js';
 
 /** The net effect of the messages of a stream that the client has yet to show. */
 export interface Update {
@@ -31,7 +31,6 @@ export class SyncStream {
   readonly #asked = new Map<number, readonly Subscribed[]>();
   readonly #decoder = new TextDecoder();
   #reader: ReadableStreamDefaultReader<Uint8Array> | undefined;
-  #store: string | undefined;
   /** The beginning of a line whose end has yet to arrive. */
   #rest = '';
   /** The errors of subscriptions. Their indexes refer to the next update. */
@@ -52,7 +51,6 @@ export class SyncStream {
   async open(request: object, subscriptions: readonly Subscribed[]): Promise<void> {
     this.expect(0, subscriptions);
     const response = await this.#definitions.post('sync', request, this.#controller.signal);
-    this.#store = storeIn(response);
     this.#reader = response.body!.getReader();
     if (this.#controller.signal.aborted) this.close();
   }
@@ -109,6 +107,6 @@ export class SyncStream {
     for (const [index, problem] of this.#errors) update.failures.set(state.subscriptions[index]!.key, problem);
     this.#errors = new Map();
     const { digest: tables, digests } = this.#definitions;
-    this.state = { ...state, tables, digests, store: this.#store };
+    this.state = { ...state, tables, digests };
   }
 }

@@ -83,30 +83,13 @@ export function rowsDoNotFit(): ServerError {
   });
 }
 
-/**
- * Sends JSON to a route of the server.
- *
- * @param store the only one that the request may reach; by default, the option `store`
- * @throws (rejects) `ServerError` unless the status is 200
- */
-export type Post = (path: string, body: object, signal: AbortSignal | undefined, store?: string) => Promise<Response>;
+/** Sends JSON to a route of the server. @throws (rejects) `ServerError` unless the status is 200 */
+export type Post = (path: string, body: object, signal: AbortSignal | undefined) => Promise<Response>;
 
-/** The store that a server with many has chosen for a request that has named none. */
-export function storeIn({ headers }: Response): string | undefined {
-  const name = headers.get(STORE_HEADER);
-  return name === null ? undefined : decodeURIComponent(name);
-}
-
-/**
- * @param onError gets the errors of the function `headers`
- * @param onStore gets `storeIn` of each successful answer that has one, and the path of its request
- */
-export function poster(
-  options: ConnectOptions<Tables, unknown>,
-  onError: (error: unknown) => void,
-  onStore: (store: string, path: string) => void,
-): Post {
-  const { url, headers, fetch: send, user } = options;
+/** @param onError gets the errors of the function `headers` */
+export function poster(options: ConnectOptions<Tables, unknown>, onError: (error: unknown) => void): Post {
+  const { url, store, headers, fetch: send, user } = options;
+  const named: Record<string, string> = store === undefined ? {} : { [STORE_HEADER]: encodeURIComponent(store) };
   const base = String(url).replace(/\/*$/, '/');
   async function currentHeaders(): Promise<object | undefined> {
     try {
@@ -116,8 +99,7 @@ export function poster(
       throw error;
     }
   }
-  return async (path, body, signal, store = options.store) => {
-    const named: Record<string, string> = store === undefined ? {} : { [STORE_HEADER]: encodeURIComponent(store) };
+  return async (path, body, signal) => {
     const given = await currentHeaders();
     const init = {
       method: 'POST',
@@ -127,8 +109,6 @@ export function poster(
       signal: signal ?? null,
     };
     const response = await Promise.resolve((send ?? fetch)(base + path, init)).catch(explainFailure);
-    const chosen = storeIn(response);
-    if (response.status === 200 && chosen !== undefined) onStore(chosen, path);
     if (response.status === 200) return response;
     throw new ServerError(await problemIn(response));
   };

@@ -3,8 +3,7 @@
 // Invariants:
 // - A command keeps the `client` and `sequence` that its tab gave it, whichever tab sends it. The server runs each such
 //   pair once, and answers a repetition with the stored outcome. So any tab may send any command at any time.
-// - A request has only the first commands of one store that lack an outcome. None overtakes another of its store, even
-//   if tabs send at once.
+// - A request has only the first commands that lack an outcome. None overtakes another, even if tabs send at once.
 // - A tab gets the outcomes of its own commands from the server, never from another tab. Only it confirms them, so the
 //   server keeps them for a tab that is frozen.
 // - A command leaves when it is refused, or when the client's state includes it.
@@ -19,15 +18,6 @@ import type { Refusal } from '../../../features/sessions/outcomes.js';
 import { readWire } from '../../protocol/wire-values.js';
 import type { WaitingCommand } from '../client-types.js';
 
-/**
- * Identifies the store of a state or a command. The name takes precedence, since a restore changes the lineage. A
- * server with one store sends no name, and then only the lineage is known.
- */
-export interface Origin {
-  readonly store?: string;
-  readonly lineage?: string;
-}
-
 /** A command as it is stored. */
 export interface QueuedCommand {
   /** The id of the client that has made it. */
@@ -39,8 +29,6 @@ export interface QueuedCommand {
   input: unknown;
   /** When it was made, in ms since 1970. */
   readonly at: number;
-  /** The store in which it has to run; undefined until that is known. */
-  madeIn?: Origin | undefined;
   /** When it was first sent. */
   sentAt?: number | undefined;
   /** The position of the sender's state when the command was first sent. That state lacks the command. */

@@ -10,7 +10,7 @@ import { platform, type Tables } from '../../../core/facade.js';
 import { CONFIRM, type CommandOutcome, type CommandsRequest } from '../../protocol/commands.js';
 import type { ConnectOptions } from '../client-types.js';
 import { poster, type Post } from '../network/transport.js';
-import type { CommandQueue, Origin } from './command-queue.js';
+import type { CommandQueue } from './command-queue.js';
 
 /** How long a client waits for a next command, in ms. A confirmation costs the server a batch. */
 const IDLE_MS = 10_000;
@@ -21,8 +21,7 @@ const REQUEST_MS = 5000;
 export class Confirmer {
   readonly #queue: CommandQueue;
   readonly #post: Post;
-  /** The store that has unconfirmed outcomes of this client, if any. */
-  #unconfirmedIn: Origin | undefined;
+  #hasUnconfirmed = false;
   #cancelTimer: (() => void) | undefined;
 
   constructor(queue: CommandQueue, options: ConnectOptions<Tables, unknown>) {
@@ -30,21 +29,21 @@ export class Confirmer {
     // With `keepalive`, a request outlives its page: https://fetch.spec.whatwg.org/#request-keepalive-flag.
     const send = (url: string, init: RequestInit) => (given ?? fetch)(url, { ...init, keepalive: true });
     this.#queue = queue;
-    this.#post = poster({ ...options, fetch: send }, ignore, ignore);
+    this.#post = poster({ ...options, fetch: send }, ignore);
   }
 
   /** Call with the outcomes of this client's own commands. */
-  noteAnswer(outcomes: readonly CommandOutcome[], target: Origin): void {
-    if (outcomes.some((one) => one.status === 'rejected' || one.value !== undefined)) this.#unconfirmedIn = target;
+  noteAnswer(outcomes: readonly CommandOutcome[]): void {
+    if (outcomes.some((one) => one.status === 'rejected' || one.value !== undefined)) this.#hasUnconfirmed = true;
     // The server ignores the `confirmed` of a repeated command.
-    else if (outcomes.some(({ repeated }) => !repeated)) this.#unconfirmedIn = undefined;
+    else if (outcomes.some(({ repeated }) => !repeated)) this.#hasUnconfirmed = false;
     this.restart();
   }
 
   /** Starts the idle time again. */
   restart(): void {
     this.stop();
-    if (this.#unconfirmedIn !== undefined) this.#cancelTimer = platform.after(IDLE_MS, this, confirmNow);
+    if (this.#hasUnconfirmed) this.#cancelTimer = platform.after(IDLE_MS, this, confirmNow);
   }
 
   stop(): void {
@@ -54,23 +53,21 @@ export class Confirmer {
   /** Sends a confirmation, if one is needed and allowed. */
   confirm(): void {
     const queue = this.#queue;
-    const target = this.#unconfirmedIn;
-    if (target === undefined || queue.unanswered.some((command) => queue.isOwn(command))) return;
-    this.#unconfirmedIn = undefined;
-    this.#send(queue.nextSequence(), target).catch(() => (this.#unconfirmedIn ??= target));
+    if (!this.#hasUnconfirmed || queue.unanswered.some((command) => queue.isOwn(command))) return;
+    this.#hasUnconfirmed = false;
+    this.#send(queue.nextSequence()).catch(() => (this.#hasUnconfirmed = true));
   }
 
-  async #send(sequence: number, { store, lineage }: Origin): Promise<void> {
+  async #send(sequence: number): Promise<void> {
     const request: CommandsRequest = {
       client: this.#queue.client,
       confirmed: sequence - 1,
-      ...(lineage !== undefined && { lineage }),
       commands: [{ sequence, name: CONFIRM, input: null }],
     };
     const controller = new AbortController();
     const timer = setTimeout(() => controller.abort(), REQUEST_MS);
     try {
-      await (await this.#post('commands', request, controller.signal, store)).text();
+      await (await this.#post('commands', request, controller.signal)).text();
     } finally {
       clearTimeout(timer);
     }

@@ -4,13 +4,12 @@
 // - Before a command is sent, it is stored with its place in the queue, and marked as sent.
 // - A command is given up only if the server cannot read it, and no reload of the page would change that.
 
-import { equalPlain, type Position } from '../../../core/facade.js';
+import type { Position } from '../../../core/facade.js';
 import type { CommandsRequest, CommandsResponse } from '../../protocol/commands.js';
 import type { Refusal } from '../../../features/sessions/outcomes.js';
 import { readWire } from '../../protocol/wire-values.js';
-import type { CurrentStore } from '../current-store.js';
 import type { ClientCommands } from './client-commands.js';
-import { describe, type CommandQueue, type Origin, type QueuedCommand } from './command-queue.js';
+import { describe, type CommandQueue, type QueuedCommand } from './command-queue.js';
 import type { Confirmer } from './confirmer.js';
 import { DEPLOY_MS, RetryLoop, type Attempt } from '../network/retry-loop.js';
 import type { ClientStorage } from '../storage/storage.js';
@@ -26,7 +25,6 @@ export interface SenderParts {
   readonly queue: CommandQueue;
   readonly commands: ClientCommands;
   readonly storage: ClientStorage | undefined;
-  readonly current: CurrentStore;
   readonly post: Post;
   readonly confirmer: Confirmer;
   /** The position of the state which the client shows. */
@@ -73,7 +71,7 @@ export class Sender {
 
   /** Sends the next commands. Returns false if there are none. */
   async #send({ signal, succeeded }: Attempt): Promise<boolean> {
-    const { queue, storage, current, confirmer } = this.#parts;
+    const { queue, storage, confirmer } = this.#parts;
     await storage?.opened;
     signal.throwIfAborted();
     const marked = new Set(this.#next());
@@ -84,13 +82,12 @@ export class Sender {
     // Syncing with the storage may have put other tabs' commands ahead of the marked ones.
     const commands = leading(this.#next(), (command) => marked.has(command));
     if (commands.length === 0) return true;
-    const target = current.targetOf(commands[0]!);
     try {
       const before = this.#parts.position();
-      const { outcomes } = await this.#post(commands, target, signal);
+      const { outcomes } = await this.#post(commands, signal);
       signal.throwIfAborted();
       queue.answer(commands, outcomes);
-      if (queue.isOwn(commands[0]!)) confirmer.noteAnswer(outcomes, target);
+      if (queue.isOwn(commands[0]!)) confirmer.noteAnswer(outcomes);
       this.#requestCommandsMax = Math.min(REQUEST_COMMANDS_MAX, this.#requestCommandsMax + 1);
       const { position, repeated } = outcomes.at(-1)!;
       succeeded();
@@ -100,9 +97,6 @@ export class Sender {
       );
     } catch (error) {
       if (signal.aborted || !(error instanceof ServerError)) throw error;
-      // Throw a plain Error: a `ServerError` would appear in `status.problem`, but the user need not act.
-      if (error.problem.reason === 'StoreChanged' && current.noteRefusal(target))
-        throw new Error(error.message, { cause: error });
       if (!this.#avoid(error, commands)) throw error;
       succeeded();
       this.#parts.onAnswer(undefined, false);
@@ -111,15 +105,11 @@ export class Sender {
     return true;
   }
 
-  /** The next sendable commands that fit in one request: consecutive, from one tab, and for one store. */
+  /** The next commands that fit in one request: consecutive, and from one tab. */
   #next(): readonly QueuedCommand[] {
-    const due = this.#parts.current.sendable.slice(0, this.#requestCommandsMax);
+    const due = this.#parts.queue.unanswered.slice(0, this.#requestCommandsMax);
     const first = due[0]!;
-    return leading(
-      due,
-      ({ client, sequence, madeIn }, i) =>
-        client === first.client && sequence === first.sequence + i && equalPlain(madeIn, first.madeIn),
-    );
+    return leading(due, ({ client, sequence }, i) => client === first.client && sequence === first.sequence + i);
   }
 
   #markAsSent(command: QueuedCommand): void {
@@ -128,10 +118,9 @@ export class Sender {
     command.sentAfter = this.#parts.position();
   }
 
-  async #post(commands: readonly QueuedCommand[], target: Origin, signal: AbortSignal): Promise<CommandsResponse> {
+  async #post(commands: readonly QueuedCommand[], signal: AbortSignal): Promise<CommandsResponse> {
     const { queue, post } = this.#parts;
     const first = commands[0]!;
-    const { store, lineage } = target;
     // Another open tab may run a newer release, so this tab's input digests do not apply to its commands.
     const isComparable = queue.isOwn(first) || queue.inherited.has(first);
     const digestOf = (name: string): string =>
@@ -144,12 +133,11 @@ export class Sender {
         client: first.client,
         confirmed,
         definitions,
-        ...(lineage !== undefined && { lineage }),
         commands: commands.map(({ sequence, name, version, input, sentAt }) => {
           return { sequence, name, version, input, age: Math.max(0, Date.now() - sentAt!) };
         }),
       };
-      return readWire(await (await post('commands', request, signal, store)).json()) as CommandsResponse;
+      return readWire(await (await post('commands', request, signal)).json()) as CommandsResponse;
     };
     try {
       return await send(queue.isOwn(first) ? first.sequence - 1 : 0);

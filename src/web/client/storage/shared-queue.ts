@@ -3,7 +3,7 @@
 // Invariants:
 // - A command is first written by a transaction that reads nothing, which does not need its page to go on running.
 //   The next transaction of any tab that finds it without a number gives it the highest one. That number is its place.
-// - A record only gains facts: its store, the target of an undo, that it was sent, and then one outcome. No tab
+// - A record only gains facts: the target of an undo, that it was sent, and then one outcome. No tab
 //   writes a record that has been removed.
 // - An accepted command stays until the stored rows include it, so that a page without a network still shows it.
 // - A refused command stays until its tab has the outcome, or has closed. In that case, the tab that removes it
@@ -130,7 +130,6 @@ export class SharedQueue {
       this.#known.set(key, command);
       expected.delete(key);
       const { input, sentAt, sentAfter, acceptedAt, refusal } = withFactsOf(record, command);
-      command.madeIn = record.madeIn ?? command.madeIn;
       const sent = { input, sentAt, sentAfter };
       return Object.assign(command, sent, this.#queue.isOwn(command) ? {} : { acceptedAt, refusal });
     });
@@ -139,18 +138,17 @@ export class SharedQueue {
   }
 }
 
-function keyOf({ client, sequence }: QueuedCommand): string {
+export function keyOf({ client, sequence }: QueuedCommand): string {
   return `${client}:${String(sequence).padStart(16, '0')}`;
 }
 
-/** Copies the origin, target, send time and outcome from another copy. Returns `command` if none is new. */
+/** Copies the target, send time and outcome from another copy. Returns `command` if none is new. */
 function withFactsOf<C extends QueuedCommand>(
-  { input, madeIn, sentAt, sentAfter, acceptedAt, refusal }: QueuedCommand,
+  { input, sentAt, sentAfter, acceptedAt, refusal }: QueuedCommand,
   command: C,
 ): C {
   const named = command.input === null && input !== null ? { ...command, input } : command;
-  const placed = command.madeIn === undefined && madeIn !== undefined ? { ...named, madeIn } : named;
-  const sent = command.sentAt === undefined && sentAt !== undefined ? { ...placed, sentAt, sentAfter } : placed;
+  const sent = command.sentAt === undefined && sentAt !== undefined ? { ...named, sentAt, sentAfter } : named;
   const gainsOutcome = (command.acceptedAt ?? command.refusal) === undefined && (acceptedAt ?? refusal) !== undefined;
   return gainsOutcome ? { ...sent, acceptedAt, refusal } : sent;
 }
@@ -163,8 +161,10 @@ function numbered(record: StoredCommand, previous: number): StoredCommand {
 /**
  * Sorts stored commands by `order`. Among those not yet numbered, this tab's come last, since the others were left by
  * tabs that stopped earlier. Those that memoir 0.3 has stored have no `order`, and are merged in by timestamp.
+ * Those that name a store are left out: only a client of that store may send them.
  */
-function inOrder(records: readonly StoredCommand[], ownClient: string): readonly StoredCommand[] {
+export function inOrder(all: readonly StoredCommand[], ownClient: string): readonly StoredCommand[] {
+  const records = all.filter(({ madeIn }) => madeIn?.store === undefined);
   const byTime = records.toSorted((a, b) => a.at - b.at);
   const rankOf = ({ order, client }: StoredCommand): number =>
     Math.min(order!, Number.MAX_SAFE_INTEGER - (client === ownClient ? 0 : 1));

@@ -10,17 +10,28 @@ import { answerTo, IndexedDb, MemoirError, messageOf, settlesWithin, type Object
 import { rejectionOf, type CommandQueue, type QueuedCommand } from '../queue/command-queue.js';
 import { idOfRow, type ServerRows } from '../local/local-store.js';
 import { RepeatedJob } from './repeated-job.js';
-import { includes, type ServerState } from '../local/server-state.js';
+import { includes } from '../local/server-state.js';
 import { SharedQueue } from './shared-queue.js';
-import { databaseName, isDeleted, lockOfTab, NAMES, STATE, type StoredContent } from './stored-content.js';
+import {
+  databaseName,
+  isDeleted,
+  lockOfTab,
+  NAMES,
+  STATE,
+  type StoredContent,
+  type StoredState,
+} from './stored-content.js';
 import { deleteStoredRows, StoredRows, type RowSource } from './stored-rows.js';
+import type { UnnamedStorage } from './unnamed-storage.js';
 import { heldLocks, LockHolder } from '../browser/web-locks.js';
 
 export interface StorageParts {
   readonly queue: CommandQueue;
   readonly source: RowSource;
+  /** Undefined without the option `store`. */
+  readonly unnamed: UnnamedStorage | undefined;
   /** Receives the stored state, after the queue has got the stored commands. */
-  readonly restore: (state: ServerState, rows: ServerRows) => void;
+  readonly restore: (state: StoredState, rows: ServerRows) => void;
   /** Called whenever the queue was compared with the stored commands. */
   readonly onCommands: () => void;
   readonly onError: (error: unknown) => void;
@@ -141,7 +152,7 @@ export class ClientStorage {
   }
 
   async #open(): Promise<void> {
-    const { queue, source, restore } = this.#parts;
+    const { queue, source, restore, unnamed } = this.#parts;
     const opening = IndexedDb.open<StoredContent>(this.#name, NAMES);
     const [database] = await Promise.all([opening, this.setOpen(true)]);
     if (this.#isClosed) return database.close();
@@ -149,6 +160,11 @@ export class ClientStorage {
     this.#channel = new BroadcastChannel(this.#name);
     this.#channel.addEventListener('message', () => void this.syncQueue());
     const shared = (this.#shared = new SharedQueue(database, queue));
+    if (unnamed !== undefined) {
+      this.#writeAdded();
+      await unnamed.moveTo(database).catch((error: unknown) => this.#report(error));
+      if (!database.isOpen) return;
+    }
     const reading = database.transact('readonly', ({ state, rows, commands }) =>
       Promise.all([answerTo(state.get(STATE)), answerTo(rows.getAll()), answerTo(commands.getAll())]),
     );
@@ -163,6 +179,13 @@ export class ClientStorage {
     this.#rows = new StoredRows(database, source, () => void this.#rowsJob.run());
     this.#rows.restore(usable);
     this.#parts.onCommands();
+    if (unnamed !== undefined) this.#handOver(unnamed, database).catch((error: unknown) => this.#report(error));
+  }
+
+  async #handOver(unnamed: UnnamedStorage, database: IndexedDb<StoredContent>): Promise<void> {
+    if (!(await unnamed.handOver())) return;
+    await unnamed.moveTo(database);
+    await this.syncQueue();
   }
 
   #writeAdded(): void {

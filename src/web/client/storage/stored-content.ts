@@ -28,6 +28,8 @@ export function lockOfTab(database: string, client: string): string {
 export interface StoredState extends ServerState {
   /** Absent if memoir 0.3 has written the rows, which may then have gaps. */
   readonly isChecked?: true;
+  /** The store that a server has chosen for a client of memoir 0.12 or older without the option `store`. */
+  readonly store?: string | undefined;
 }
 
 /**
@@ -53,4 +55,6 @@ export function isDeleted({ tables }: ServerState): boolean {
 export interface StoredCommand extends QueuedCommand {
   /** The command's place in the queue; `Infinity` until it has one. Absent if memoir 0.3 has written it. */
   readonly order?: number;
+  /** Has a `store` while the command waits to be moved to the database of that store. */
+  readonly madeIn?: { readonly store?: string } | undefined;
 }

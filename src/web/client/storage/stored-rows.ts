@@ -29,11 +29,10 @@ export interface RowSource {
 /** Deletes the stored rows, if there are any, and returns the state that is stored afterwards. */
 export function deleteStoredRows(database: IndexedDb<StoredContent>): Promise<StoredState> {
   const work = async ({ state, rows }: ObjectStores<StoredContent>): Promise<StoredState> => {
-    // The name stays, since the commands of a page that is loaded later belong to that store.
-    const mark = { ...DELETED, store: (await answerTo(state.get(STATE)))?.store };
+    await answerTo(state.get(STATE)); // `transact` requires a request before work that both deletes and puts
     rows.clear();
-    state.put(mark, STATE);
-    return mark;
+    state.put(DELETED, STATE);
+    return DELETED;
   };
   return database.transact('readwrite', work, ['state', 'rows']);
 }

@@ -18,7 +18,6 @@ import { describeCommands } from './describe-commands.js';
 import type { Executor } from './executor.js';
 import { machineExecutor } from './machine-executor.js';
 import { measure } from './measure.js';
-import { checkLineage } from '../tenants/check-lineage.js';
 import { askWriter } from './other-writer.js';
 import { OutcomeBound } from './outcome-bound.js';
 import { readRequest } from './read-request.js';
@@ -103,8 +102,7 @@ function handlerOf(
   return async (context: RequestContext): Promise<Reply> => {
     const json = await context.json();
     const body = readRequest(json, limits);
-    context.checkUser(body.user);
-    checkLineage(body.lineage, parts.store, context);
+    context.checkCaller(body.user, body.isFromClient === true);
     if (context.incoming.direct === undefined) users.charge(context.userId, 'commandsPerSecond', body.commands.length);
     if (runner === undefined || ('role' in served && served.role === 'reader'))
       return askWriter(served, forward, parts, context, json);

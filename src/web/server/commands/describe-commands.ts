@@ -42,7 +42,6 @@ export function describeCommands(commands: Iterable<ServedCommand>, limits: Limi
       client: { ...ID, description: 'The id of a queue. Its commands have a sequence instead of an id.' },
       confirmed: { type: 'integer', minimum: 0, description: 'The highest sequence that the client is done with.' },
       user: { type: ['string', 'number'], description: 'The id of the user who must be logged in.' },
-      lineage: { type: 'string', description: 'With many stores and no name of one: the lineage that it must have.' },
       definitions: DEFINITIONS,
       commands: { type: 'array', items: command, ...maxItems },
     },

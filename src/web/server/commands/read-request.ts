@@ -7,6 +7,7 @@ import { readInputDigests } from '../releases/read-definitions.js';
 /** The longest id of a command or a client. */
 export const ID_LENGTH_MAX = 128;
 
+/** Clients of memoir 0.12 and older send a `lineage`, which has no effect. */
 const REQUEST_FIELDS = ['client', 'confirmed', 'user', 'lineage', 'definitions', 'commands'] as const;
 const COMMAND_FIELDS = ['id', 'sequence', 'name', 'version', 'input', 'age'] as const;
 
@@ -14,6 +15,8 @@ const COMMAND_FIELDS = ['id', 'sequence', 'name', 'version', 'input', 'age'] as 
 export interface CheckedRequest extends Omit<CommandsRequest, 'definitions'> {
   /** The request's `definitions`: the input digest for each command name. */
   readonly digests?: ReadonlyMap<string, unknown>;
+  /** True if the body has a field that only memoir's client sends. */
+  readonly isFromClient?: boolean;
   /** True if the body is one command, not a list. */
   readonly isSingle: boolean;
 }
@@ -28,7 +31,6 @@ export function readRequest(json: unknown, limits: Limits): CheckedRequest {
   checkCount(confirmed, 'confirmed', 0);
   if (user !== undefined && typeof user !== 'string' && typeof user !== 'number')
     throw badRequest('user', 'must be the id of a user');
-  if (lineage !== undefined && typeof lineage !== 'string') throw badRequest('lineage', 'must be a text');
   if (!Array.isArray(commands)) throw badRequest('commands', 'must be a list');
   if (commands.length > limits.commandsPerRequest) throw limitExceeded(limits, 'commandsPerRequest');
   let previous: WireCommand | undefined;
@@ -43,7 +45,7 @@ export function readRequest(json: unknown, limits: Limits): CheckedRequest {
     client,
     confirmed,
     user,
-    lineage,
+    isFromClient: (definitions ?? lineage) !== undefined,
     digests: readInputDigests(definitions),
     commands,
   } as CheckedRequest;

@@ -61,7 +61,7 @@ async function answerGet(parts: ReadParts, context: RequestContext): Promise<Rep
 
 async function answerPost(parts: ReadParts, context: RequestContext): Promise<Reply> {
   const body = fieldsOf(await context.json(), '', ['table', 'key', 'from', 'limit', 'user', 'definitions']);
-  context.checkUser(body.user);
+  context.checkCaller(body.user, body.definitions !== undefined);
   const limit = readLimit(body.limit);
   const { from } = body;
   if (from !== undefined && from !== 'oldest') throw badRequest('from', 'must be "oldest", or left out');

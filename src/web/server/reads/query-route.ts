@@ -27,7 +27,7 @@ export function queryRoute(parts: ReadParts): Route {
     path: 'query',
     async handle(context) {
       const body = fieldsOf(await context.json(), '', ['query', 'at', 'user', 'definitions']);
-      context.checkUser(body.user);
+      context.checkCaller(body.user, body.definitions !== undefined);
       const at = body.at === undefined ? undefined : readPoint(body.at);
       if (at !== undefined && !(at instanceof Date)) await reach(parts, context, at, 'at');
       return context.run(answer(parts, context, body, at));

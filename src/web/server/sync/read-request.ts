@@ -9,7 +9,7 @@ const FIELDS = ['subscriptions', 'resume', 'replaces', 'clients', 'histories', '
 export async function readSyncRequest(context: RequestContext): Promise<SyncRequest> {
   const body = fieldsOf(await context.json(), '', FIELDS);
   const { subscriptions, resume, replaces, clients = [], histories = [], user } = body;
-  context.checkUser(user);
+  context.checkCaller(user, body.definitions !== undefined);
   if (!Array.isArray(subscriptions)) throw badRequest('subscriptions', 'must be a list of queries');
   if (subscriptions.length > context.limits.subscriptionsPerConnection)
     throw limitExceeded(context.limits, 'subscriptionsPerConnection');

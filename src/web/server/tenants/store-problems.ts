@@ -13,6 +13,12 @@ export function otherStoreError(): ProblemError {
   return new ProblemError(409, { code: 'Conflict', reason: 'StoreChanged', detail, path: 'store' });
 }
 
+/** With this reason, a client of any release keeps its rows and commands, and asks for a reload. */
+export function unnamedStoreError(): ProblemError {
+  const detail = 'the server has many stores, and the client names none: call connect({ url, store, … })';
+  return new ProblemError(409, { code: 'OptionInvalid', reason: 'ClientTooOld', detail, path: 'store' });
+}
+
 export function badNameError(detail: string): ProblemError {
   return new ProblemError(400, { code: 'OptionInvalid', reason: 'StoreNameInvalid', detail, path: 'store' });
 }
@@ -23,7 +29,7 @@ export function movedError(): ProblemError {
 }
 
 export function isStoreMissing(error: unknown): boolean {
-  return error instanceof MemoirError && error.reason === 'StoreNotFound';
+  return error instanceof MemoirError && (error.reason === 'StoreNotFound' || error.reason === 'StoreDeleted');
 }
 
 /** Converts an error of `reach` for the caller. Only an unknown or invalid store name is the caller's fault. */

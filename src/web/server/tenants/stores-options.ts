@@ -33,10 +33,11 @@ export interface ServeStoresOptions<
    *
    * If `storeOf` returns a different store than the client requested, the request is refused. The client's
    * `status.needs` becomes `login`, and its commands wait until the user switches back to that store. A store that does
-   * not exist answers 404, unless `createStore` lets the request create it.
+   * not exist answers 404, unless `createStore` lets the request create it. A client without the option `store` is
+   * refused.
    */
   readonly storeOf: (request: StoreRequest, user: U) => string | undefined | PromiseLike<string | undefined>;
-  /** Whether a request may create its store if that does not exist. Default: false, which answers 404. */
+  /** Whether a request may create its store if that has never existed. Default: false, which answers 404. */
   readonly createStore?: boolean | ((name: string, user: U) => boolean | PromiseLike<boolean>);
   /**
    * With `global`, an id means the same user in all stores, who has one set of limits. Use `perStore` if different

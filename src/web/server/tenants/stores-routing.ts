@@ -46,7 +46,7 @@ export function storesRouting(hosting: Hosting, parts: ReadParts, options: AnySt
   };
 }
 
-/** Tells a client that has named no store which one it has reached. */
+/** Tells a caller that has named no store which one it has reached. */
 function withStoreName(reply: Reply, { incoming, storeName }: RequestContext): Reply {
   if (incoming.header(STORE_HEADER) !== undefined) return reply;
   return { ...reply, headers: { ...reply.headers, [STORE_HEADER]: encodeURIComponent(storeName!) } };

@@ -1,6 +1,7 @@
 /** The application whose storage the files `browser-….json` have. */
 import * as t from 'io-ts';
 
+import type { ConnectOptions } from '../../../../src/entries/client.js';
 import type { SavedDatabase } from '../../../support/tabs/browser/database.js';
 import type { ClientLibrary, Definitions, ServerLibrary } from '../../../support/tabs/libraries.js';
 
@@ -42,6 +43,7 @@ export function startServer(memoir: ServerLibrary) {
 export interface TabOptions {
   readonly onError: (error: unknown) => void;
   readonly store?: string;
+  readonly onUnassigned?: NonNullable<ConnectOptions<never, never>['onUnassigned']>;
   readonly cardFields?: t.Props;
 }
 

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
+import { getOrInsert } from '../../../../src/platform/collections/maps.js';
 import {
   openTab,
   startServer,
@@ -22,9 +23,9 @@ import { loadClient, loadServer } from '../../../support/tabs/libraries.js';
 import { Realm } from '../../../support/tabs/realm.js';
 
 /** An offline browser with the storage of a release, and a server that has run what that release had sent. */
-async function setUp(commit: string) {
+async function setUp(commit: string, seed = 2) {
   const saved = JSON.parse(readFileSync(join(root, `test/golden/browser-${commit}.json`), 'utf8')) as SavedBrowser;
-  const loop = new EventLoop(new TestRandom(2));
+  const loop = new EventLoop(new TestRandom(seed));
   const { store, handler } = startServer(loadServer({ ...new Realm(loop).globals(), fetch: undefined }));
   const headers = { 'content-type': 'application/json' };
   for (const body of saved.requests) {
@@ -33,12 +34,15 @@ async function setUp(commit: string) {
     await loop.advance(30_000);
   }
   const marks = () => store.now().cards.get('card')!.marks;
-  expect(marks()).toEqual(['confirmed', 'unanswered']);
+  expect(marks()).toEqual(saved.requests.length === 0 ? [] : ['confirmed', 'unanswered']);
 
   const sent: string[] = [];
+  /** Each command that was sent, with the store that its request has named. */
+  const routes = new Set<string>();
   const network = new Network(loop, async (request) => {
     const { commands = [] } = (await request.clone().json()) as { commands?: { name: string; input: unknown }[] };
     sent.push(...commands.map(labelOf));
+    for (const command of commands) routes.add(`${labelOf(command)} in ${request.headers.get('memoir-store')}`);
     return handler(request);
   });
   network.isOnline = false;
@@ -46,24 +50,30 @@ async function setUp(commit: string) {
   const shared = { database, locks: new WebLocks(), channels: new BroadcastChannels() };
   const browser = { ...shared, loop, network, clock: { offset: 0 }, suspendsInTransactions: false };
   const errors: unknown[] = [];
+  // A client with the option `store` has a database of its own.
+  const databases = new Map([[saved.database.name, database]]);
 
-  async function open(options: Omit<TabOptions, 'onError'> = {}) {
+  async function open(options: Omit<TabOptions, 'onError'> = {}, ms = 1000) {
     const page = new Page(browser);
-    // A client with the option `store` has a database of its own.
-    const other = new Database(loop);
     const indexedDB = {
       databases: () => Promise.resolve([saved.database]),
       open: (name: string, version: number) =>
-        (name === saved.database.name ? database : other).factoryFor(page.realm).open(name, version),
+        getOrInsert(databases, name, () => new Database(loop))
+          .factoryFor(page.realm)
+          .open(name, version),
     };
     const tab = openTab(loadClient({ ...page.globals(), indexedDB }), {
       ...options,
       onError: (one) => errors.push(one),
     });
-    await loop.advance(1000);
-    return { ...tab, page, waiting: () => tab.client.status.waiting.map(labelOf) };
+    await loop.advance(ms);
+    const kill = (): void => {
+      page.kill();
+      for (const one of databases.values()) one.forceClose(page.realm);
+    };
+    return { ...tab, page, kill, waiting: () => tab.client.status.waiting.map(labelOf) };
   }
-  return { saved, loop, network, database, sent, errors, marks, open };
+  return { saved, loop, network, database, sent, routes, errors, marks, open };
 }
 
 function labelOf({ name, input }: { readonly name: string; readonly input: unknown }): string {
@@ -129,7 +139,96 @@ describe.each([
     network.isOnline = true;
     const { waiting } = await open({ store: 'acme' });
     await loop.advance(30_000);
-    expect(errors).toMatchObject([{ reason: 'CommandsHeld', path: 'store' }]);
+    expect(errors).toMatchObject([{ reason: 'CommandsHeld', path: 'onUnassigned' }]);
     expect([waiting(), sent, database.save()]).toEqual([[], [], saved.database]);
+  });
+
+  it('has its commands sent once and in order by a client with the option store, if the program says so', async () => {
+    const { loop, network, database, errors, marks, open } = await setUp(commit);
+    network.isOnline = true;
+    const handed: string[] = [];
+    await open({
+      store: 'acme',
+      onUnassigned(commands) {
+        handed.push(...commands.map(labelOf));
+        return 'send';
+      },
+    });
+    await loop.advance(30_000);
+    expect([handed, marks(), database.save().stores['commands'], errors]).toEqual([queued, MARKS, {}, []]);
+  });
+});
+
+describe('the storage that memoir 0.12 has written for many stores', () => {
+  const STORES = 'stores-e1a2723';
+  const keep = () => 'keep' as const;
+  const leftIn = (database: Database) =>
+    Object.values(database.save().stores['commands']!).map((one) => (one as { input: string }).input);
+
+  it('shows a client only the rows and commands of its store', async () => {
+    const { errors, open } = await setUp(STORES);
+    for (let i = 0; i < 2; i++) {
+      const globex = await open({ store: 'globex', onUnassigned: keep });
+      const none = await open();
+      const acme = await open({ store: 'acme', onUnassigned: keep });
+      const loading = { value: [], isLoading: true };
+      expect([globex.shown['lists'], globex.waiting()]).toEqual([loading, ['globex 1', 'globex 2']]);
+      expect([none.shown['lists'], none.waiting()]).toEqual([loading, ['unnamed 1', 'unnamed 2']]);
+      expect(acme.shown).toMatchObject({ lists: LISTS, cards: loaded([{ marks: ['acme 1', 'acme 2'] }]) });
+      for (const { page } of [globex, none, acme]) await page.close();
+    }
+    expect(errors).toEqual([]);
+  });
+
+  it('has no command that names a store sent by a client without one', async () => {
+    const { loop, network, database, sent, open } = await setUp(STORES);
+    network.isOnline = true;
+    await open();
+    await loop.advance(30_000);
+    expect([sent, leftIn(database).length]).toEqual([['unnamed 1', 'unnamed 2'], 4]);
+  });
+
+  it.each(Array.from({ length: 8 }, (_, i) => i))(
+    'has its commands run once, before a new one, although pages are killed (seed %i)',
+    async (seed) => {
+      const { loop, network, database, routes, errors, marks, open } = await setUp(STORES, seed);
+      const acme = { store: 'acme', onUnassigned: keep };
+      for (let ms = seed; ms < 200; ms += 20) (await open(acme, ms)).kill();
+      network.isOnline = true;
+      const { client } = await open(acme, 0);
+      await loop.run(() => void client.run('mark', 'new'));
+      await loop.advance(30_000);
+      const labels = ['acme 1', 'acme 2', 'new'];
+      expect([marks(), [...routes], errors]).toEqual([labels, labels.map((one) => `${one} in acme`), []]);
+      expect(leftIn(database).toSorted()).toEqual(['globex 1', 'globex 2', 'unnamed 1', 'unnamed 2']);
+      expect(database.save().stores['rows']).toEqual({});
+    },
+  );
+
+  it('gives the unassigned commands to the store whose tab decides first', async () => {
+    const { loop, network, routes, open } = await setUp(STORES);
+    const decisions: (() => void)[] = [];
+    const onUnassigned = () => new Promise<'send'>((resolve) => decisions.push(() => resolve('send')));
+    for (const store of ['acme', 'globex']) await open({ store, onUnassigned });
+    expect(decisions).toHaveLength(2);
+    for (const decide of decisions.toReversed()) {
+      await loop.run(decide);
+      await loop.advance(1000);
+    }
+    network.isOnline = true;
+    await loop.advance(30_000);
+    expect([...routes].filter((one) => one.startsWith('unnamed'))).toEqual([
+      'unnamed 1 in globex',
+      'unnamed 2 in globex',
+    ]);
+  });
+
+  it('loses the unassigned commands only if the program discards them', async () => {
+    const { database, errors, open } = await setUp(STORES);
+    const error = new Error('no decision');
+    await open({ store: 'acme', onUnassigned: () => Promise.reject(error) });
+    expect([leftIn(database).length, errors]).toEqual([4, [error]]);
+    await open({ store: 'acme', onUnassigned: () => 'discard' });
+    expect(leftIn(database)).toEqual(['globex 1', 'globex 2']);
   });
 });

@@ -44,14 +44,10 @@ function setUp(seed = 1) {
   store.transact((tx) => [tx.lists.insert({ id: 'secret' }), tx.cards.insert({ id: 'card', listId: 'secret' })]);
   const access = { lists: { read: true }, cards: { read: true } };
   const handler = memoir.serve(store, { commands, access, authenticate: () => ({ user }) });
-  const server = { isRefusing: false, storeName: undefined as string | undefined };
+  const server = { isRefusing: false };
   const network = new Network(loop, async (request) => {
     if (server.isRefusing) return refusal(404, 'OptionInvalid', 'StoreNotFound');
-    const named = request.headers.get('memoir-store');
-    if (named !== null && named !== server.storeName) return refusal(409, 'Conflict', 'StoreChanged');
-    const response = await handler(request);
-    if (server.storeName !== undefined) response.headers.set('memoir-store', server.storeName);
-    return response;
+    return handler(request);
   });
   const database = new Database(loop);
   const shared = { database, locks: new WebLocks(), channels: new BroadcastChannels() };
@@ -118,20 +114,6 @@ describe('when the server refuses the store', { timeout: 60_000 + SEEDS * 1000 }
     await paused.page.setVisibility('visible');
     await loop.advance(60_000);
     expect(stored('rows')).toEqual([]);
-  });
-
-  it('a page that is loaded later sends its commands to no other store', async () => {
-    const { loop, store, server, errors, open } = setUp();
-    server.storeName = 'acme';
-    await (await open()).page.close();
-    server.isRefusing = true;
-    await (await open()).page.close();
-    const { client } = await open();
-    await loop.run(() => void client.run('add', 'for acme').catch(() => undefined));
-    Object.assign(server, { isRefusing: false, storeName: 'beta' });
-    await loop.advance(30_000);
-    expect([store.now().lists.size, client.status.waiting.length]).toEqual([1, 1]);
-    expect(errors).toMatchObject([{ reason: 'CommandsHeld' }]);
   });
 
   it.each(Array.from({ length: SEEDS }, (_, i) => randomSeed + i))(

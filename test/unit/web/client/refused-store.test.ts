@@ -9,23 +9,25 @@ import { serveTeams, teamClient, teamTables, type Send } from '../../../support/
 import { watch } from '../../../support/servers/synced-desk.js';
 
 /** A client that shows the note `first` of the store `a`. */
-async function setUp(store: string | undefined, link = (send: Send): Send => send) {
-  const stores = await openStores({ tables: teamTables, logs: fileLogs({ dir: join(testFolder(), 'teams') }) });
+async function setUp(link = (send: Send): Send => send) {
+  const dir = testFolder();
+  const stores = await openStores({ tables: teamTables, logs: fileLogs({ dir: join(dir, 'teams') }) });
   onTestFinished(() => stores.close());
-  const create = (name: string) => stores.use(name, () => undefined, { create: true });
-  await create('a');
-  const session = { team: 'a', isMember: true };
+  await stores.create('a');
+  const session = { isMember: true };
   const { send } = serveTeams(stores, {
     createStore: false,
     storeOf: (_, user) => (session.isMember ? user.team : undefined),
   });
-  const { client, shown } = teamClient(link(send), store, () => session.team, { onError() {} });
+  const { client, shown } = teamClient(link(send), 'a', () => 'a', { onError() {} });
   await client.run('add', 'first');
-  return { stores, create, session, client, shown };
+  return { stores, copy: join(dir, 'copy'), session, client, shown };
 }
 
-it.each(['a', undefined])('deletes the rows of a deleted store, and keeps trying (store: %s)', async (store) => {
-  const { stores, create, client, shown } = await setUp(store);
+it('deletes the rows of a deleted store, and keeps trying', async () => {
+  const { stores, copy, client, shown } = await setUp();
+  await stores.create('empty');
+  await stores.export('empty', copy);
   const history = watch(client.history('notes', 'first'));
   await expect.poll(() => history.last().value).toHaveLength(1);
   await stores.delete('a');
@@ -35,13 +37,13 @@ it.each(['a', undefined])('deletes the rows of a deleted store, and keeps trying
   expect(client.peek(queryOn({ notes: teamTables.notes })('notes'))).toEqual({ value: [], isLoading: true });
   const queued = client.run('add', 'second');
   expect([shown.ids, client.status.waiting.length]).toEqual([['second'], 1]);
-  await create('a');
+  await stores.import('a', copy);
   await queued;
   expect([shown.ids, 'noStore' in client.status, history.error]).toEqual([['second'], false, undefined]);
 });
 
 it('learns from a refused command that its user has lost the store, and gets the rows again later', async () => {
-  const { session, client, shown } = await setUp('a');
+  const { session, client, shown } = await setUp();
   session.isMember = false;
   const queued = client.run('add', 'second');
   await expect.poll(() => client.status.noStore).toBe('forbidden');
@@ -49,19 +51,6 @@ it('learns from a refused command that its user has lost the store, and gets the
   session.isMember = true;
   await queued;
   expect([shown.ids, client.status.noStore]).toEqual([['first', 'second'], undefined]);
-});
-
-it('does not show the held commands of another store in place of the deleted rows', async () => {
-  const { stores, create, session, client, shown } = await setUp(undefined);
-  await create('b');
-  client.disconnect();
-  client.run('add', 'held').catch(() => {});
-  session.team = 'b';
-  client.reconnect();
-  await expect.poll(() => shown.ids).toEqual([]);
-  await stores.delete('b');
-  await expect.poll(() => client.status.noStore).toBe('missing');
-  expect([shown.ids, client.status.waiting.length]).toEqual([[], 1]);
 });
 
 it.each([
@@ -72,10 +61,7 @@ it.each([
 ])("deletes nothing after a proxy's %i as %s", async (status, type) => {
   let isRefused = false;
   const refusal = () => new Response(JSON.stringify({ status }), { status, headers: { 'content-type': type } });
-  const { client, shown } = await setUp(
-    'a',
-    (send) => async (path, init) => (isRefused ? refusal() : send(path, init)),
-  );
+  const { client, shown } = await setUp((send) => async (path, init) => (isRefused ? refusal() : send(path, init)));
   isRefused = true;
   client.reconnect();
   await expect.poll(() => client.status.problem?.status).toBe(status);
