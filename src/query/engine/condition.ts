@@ -1,5 +1,5 @@
 import { lowerCase } from '../../codecs/values/lower-case.js';
-import type { Comparison, Condition, Link, Membership, Value } from '../checked-query.js';
+import type { Comparison, Condition, Junction, Link, Membership, Path, Value } from '../checked-query.js';
 import { INEQUALITIES, isInequality, type Inequality } from './comparisons.js';
 import { compareValues, compilePath, idOf, typeOf } from './values.js';
 
@@ -17,7 +17,7 @@ export function compileCondition<C = void>(condition: Condition, compileHas?: (l
     case 'and':
       return allOf(condition.of.map(compile));
     case 'or':
-      return anyOf(condition.of.map(compile));
+      return compileAlternatives(condition, condition.of.map(compile));
     case 'not': {
       const test = compile(condition.of);
       return (row, context) => !test(row, context);
@@ -53,6 +53,48 @@ function anyOf<C>(tests: readonly Test<C>[]): Test<C> {
     for (let i = 0; i < tests.length; i++) if (tests[i]!(row, context)) return true;
     return false;
   };
+}
+
+/** Up to this many alternatives are tried in turn, which is as fast as looking them up. */
+const FEW_ALTERNATIVES = 8;
+
+/** The fields among which the one with the most distinct values is chosen. Each costs a pass over the alternatives. */
+const FIELDS_COMPARED = 4;
+
+/** If all alternatives fix the value of one field, a row is tested only against those that have its value. */
+function compileAlternatives<C>(or: Junction, tests: readonly Test<C>[]): Test<C> {
+  if (tests.length <= FEW_ALTERNATIVES || hasEffects(or)) return anyOf(tests);
+  const equalities = or.of.map((alternative) => conjunctsOf(alternative).filter(isEquality));
+  let best: { readonly path: Path; readonly byValue: ReadonlyMap<unknown, readonly Test<C>[]> } | undefined;
+  for (const { path } of equalities[0]!.slice(0, FIELDS_COMPARED)) {
+    const fixed = equalities.map((all) => all.find((equality) => isSamePath(equality.path, path)));
+    if (fixed.includes(undefined)) continue;
+    const byValue = new Map<unknown, Test<C>[]>();
+    for (const [i, test] of tests.entries()) {
+      const id = idOf(fixed[i]!.values[0]);
+      if (byValue.get(id)?.push(test) === undefined) byValue.set(id, [test]);
+    }
+    if (byValue.size > (best?.byValue.size ?? 1)) best = { path, byValue };
+  }
+  if (best === undefined) return anyOf(tests);
+  const { path, byValue } = best;
+  const read = compilePath(path);
+  return (row, context) => byValue.get(idOf(read(row)))?.some((test) => test(row, context)) === true;
+}
+
+/** True if a part can fail or read other rows. Skipping such a part could change an outcome. */
+function hasEffects(condition: Condition): boolean {
+  if (condition.kind === 'not') return hasEffects(condition.of);
+  if (condition.kind === 'some') return hasEffects(condition.where);
+  return 'of' in condition ? condition.of.some(hasEffects) : condition.kind === 'has' || condition.kind === 'custom';
+}
+
+function isEquality(condition: Condition): condition is Membership {
+  return condition.kind === 'in' && condition.values.length === 1 && condition.ignoreCase !== true;
+}
+
+function isSamePath(a: Path, b: Path): boolean {
+  return a.length === b.length && a.every((name, i) => name === b[i]);
 }
 
 /** Lower-cases a string as an index with `lower` does, and returns other values as they are. */
@@ -102,8 +144,12 @@ function compileInequality(read: ValueReader, kind: Inequality, bound: Value): T
 
 /** The conditions that must all hold for this one to hold. */
 export function conjunctsOf(condition: Condition): readonly Condition[] {
-  const isAnd = condition.kind === 'and' || (condition.kind === 'or' && condition.of.length === 1);
-  return isAnd ? condition.of.flatMap(conjunctsOf) : [condition];
+  if (!isAnd(condition)) return [condition];
+  return condition.of.some(isAnd) ? condition.of.flatMap(conjunctsOf) : condition.of;
+}
+
+function isAnd(condition: Condition): condition is Junction {
+  return condition.kind === 'and' || (condition.kind === 'or' && condition.of.length === 1);
 }
 
 /** The links that a condition follows from its own row, without those that start from related rows. */

@@ -38,6 +38,7 @@ export function planScans(read: Read, table: TableStatistics): IndexScan[] {
 }
 
 export function scansFor(read: Read, { indexes, definition }: TableStatistics): Scans {
+  if (read.isTemporary) return findScans(read, indexes, definition);
   let byIndexes = cachedScans.get(read);
   if (byIndexes === undefined) {
     byIndexes = new WeakMap();
@@ -45,15 +46,21 @@ export function scansFor(read: Read, { indexes, definition }: TableStatistics): 
   }
   let scans = byIndexes.get(indexes);
   if (scans === undefined) {
-    scans = indexes.flatMap(({ plan }, position) =>
-      conditionsFor(plan, read, definition).flatMap((conditionsOn) => {
-        const scan = scanOf(plan, conditionsOn, read, definition);
-        return scan === undefined ? [] : { scan, position };
-      }),
-    );
+    scans = findScans(read, indexes, definition);
     // Do not cache scans with many ranges: a live query would hold their memory for its whole lifetime.
     if (scans.every(({ scan }) => scan.prefixes.length <= LOOKUP_RANGES_MAX)) byIndexes.set(indexes, scans);
   }
+  return scans;
+}
+
+/** It runs for each alternative of an `or` in each run, so it and its parts avoid `flatMap`, which is slow in V8. */
+function findScans(read: Read, indexes: Indexes, definition: TableDefinition): Scans {
+  const scans: Scans[number][] = [];
+  for (const [position, { plan }] of indexes.entries())
+    for (const conditionsOn of conditionsFor(plan, read, definition)) {
+      const scan = scanOf(plan, conditionsOn, read, definition);
+      if (scan !== undefined) scans.push({ scan, position });
+    }
   return scans;
 }
 
@@ -140,7 +147,9 @@ function prefixesOf(index: IndexDefinition, key: readonly string[], conditionsOn
     if (choices === undefined) break;
     const multiplies = choices.length > 1;
     if (multiplies && prefixes.length * choices.length > rangesMax(key, prefixes.length)) break;
-    prefixes = prefixes.flatMap((prefix) => choices.map((choice) => [...prefix, choice]));
+    const longer: PrefixPart[][] = [];
+    for (const prefix of prefixes) for (const choice of choices) longer.push([...prefix, choice]);
+    prefixes = longer;
     prefixLength++;
   }
   return { prefixes, prefixLength };
@@ -151,6 +160,7 @@ function allowedValues({ fold }: IndexDefinition, conditions: readonly KeyCondit
   const lists = conditions.filter((condition) => condition.kind === 'in').map(({ values }) => values as Key);
   const [shortest] = lists.sort((a, b) => a.length - b.length);
   if (shortest === undefined) return undefined;
+  if (shortest.length === 1) return [{ value: fold(shortest[0]!) }];
   const byId = new Map(shortest.map(fold).map((value) => [idOf(value), { value }]));
   return [...byId.values()];
 }
@@ -164,6 +174,7 @@ function rangesMax(key: readonly string[], rangesSoFar: number): number {
 /** The first lower bound, the first upper bound and the first `startsWith` among the conditions on a field. */
 function boundsOf(conditions: readonly KeyCondition[]): IndexScan['bounds'] {
   const comparisons = conditions.filter(isComparison);
+  if (comparisons.length === 0) return {};
   const low = comparisons.find(({ kind }) => isInequality(kind) && INEQUALITIES[kind].bounds === 'low');
   const high = comparisons.find(({ kind }) => isInequality(kind) && INEQUALITIES[kind].bounds === 'high');
   const start = comparisons.find(({ kind }) => kind === 'startsWith');
@@ -184,6 +195,7 @@ function sortFieldsOf(index: IndexDefinition, entryFields: readonly string[]): S
 
 /** The leading terms of a read's order that each range is sorted by, and the direction in which to scan for that. */
 function orderOf({ order = [] }: Read, fields: SortFields, prefixLength: number): Pick<Scan, 'sorted' | 'reverse'> {
+  if (order.length === 0) return { sorted: [], reverse: false };
   const varying = [...new Set(fields)].filter((field) => fields.indexOf(field) >= prefixLength);
   const sorted: number[] = [];
   let reverse: boolean | undefined;

@@ -21,6 +21,8 @@ export interface Read extends Source {
   readonly limit?: number;
   /** A field that is measured: the plan may leave out the rows in which it is null or missing. */
   readonly measured?: string | undefined;
+  /** Set if the read is made for one plan, so that a cache would never find it again. */
+  readonly isTemporary?: true;
 }
 
 /** How to find the rows of a read. It may find other rows too. */

@@ -68,7 +68,8 @@ function isSortedPastPrefix({ prefixes, sorted }: IndexScan): boolean {
 }
 
 function planUnion(statisticsOf: StatisticsOf, read: Read, alternatives: readonly Condition[]): Union {
-  const branches = alternatives.map((where) => planWith(statisticsOf, { table: read.table, where, key: [] }));
+  const { table } = read;
+  const branches = alternatives.map((where) => planWith(statisticsOf, { table, where, key: [], isTemporary: true }));
   const rows = branches.reduce((sum, branch) => sum + branch.rows, 0);
   const cost = branches.reduce((sum, branch) => sum + branch.cost, 0);
   // Each row is also checked for being a duplicate.
