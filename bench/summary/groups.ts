@@ -2,6 +2,7 @@ import { deciders } from '../deciders/group.js';
 import { commits } from '../durable/group.js';
 import { fsm } from '../fsm/group.js';
 import type { Group } from '../harness/group.js';
+import { growth } from '../growth/group.js';
 import { history } from '../history/group.js';
 import { live } from '../live/group.js';
 import { memory } from '../memory/group.js';
@@ -35,4 +36,5 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   rebuilds,
   clusterRebuilds,
   tpcc,
+  growth,
 };
