@@ -1,4 +1,3 @@
-import type { Order } from '../harness/launch.js';
 import { Stopwatch } from '../harness/measure.js';
 import * as clients from './cases/clients.js';
 import * as commands from './cases/commands.js';
@@ -8,12 +7,12 @@ import * as past from './cases/past.js';
 import * as queries from './cases/queries.js';
 import * as writes from './cases/writes.js';
 import { GOALS, type BASELINES, type GROWTH } from './goals.js';
-import type { Pair, SideOf } from './side.js';
+import { order, type Pair, type SideOf } from './side.js';
 
 type Cases = Record<keyof typeof GROWTH, SideOf> & Record<keyof typeof BASELINES, Pair>;
 const CASES: Cases = { ...clients, ...commands, ...copies, ...machines, ...past, ...queries, ...writes };
 
-const { part, rows: n, repeats } = JSON.parse(process.argv[2]!) as Order & { readonly repeats: number };
+const { part, rows: n, repeats } = order;
 
 /** After three repetitions, a case stops once they have taken this much processor time, in ms. */
 const REPEATING_MS = 400;

@@ -1,4 +1,8 @@
+import type { Order } from '../harness/launch.js';
 import { Stopwatch } from '../harness/measure.js';
+
+/** Its part is the name of a case, or `all` in a smoke run. */
+export const order = JSON.parse(process.argv[2]!) as Order & { readonly repeats: number };
 
 /** One of the two things that a case compares. */
 export interface Side {
@@ -24,14 +28,17 @@ export async function timed(items: number, work: () => unknown): Promise<number>
   return (watch.stop() * 1000) / items;
 }
 
+/** Runs steps one after the other, and awaits only those that return a promise. */
+export async function repeat(count: number, step: (i: number) => unknown): Promise<void> {
+  for (let i = 0; i < count; i++) {
+    const result = step(i);
+    if (result instanceof Promise) await result;
+  }
+}
+
 /** A measurement of `count` further steps. A step gets its number, which continues in the next measurement. */
 export function steps(count: number, step: (i: number) => unknown): Side['measure'] {
+  const length = order.part === 'all' ? 2 : count;
   let next = 0;
-  return () =>
-    timed(count, async () => {
-      for (const end = next + count; next < end; next++) {
-        const result = step(next);
-        if (result instanceof Promise) await result;
-      }
-    });
+  return () => timed(length, () => repeat(length, () => step(next++)));
 }

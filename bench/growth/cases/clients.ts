@@ -11,7 +11,7 @@ import { filter, firstValueFrom } from 'rxjs';
 import * as z from 'zod';
 
 import { fill, production, query, retitle, tables, ticket } from '../desk.js';
-import { steps, timed, times, type SideOf } from '../side.js';
+import { repeat, steps, timed, times, type SideOf } from '../side.js';
 
 const commands = { add: commandOn(tables)(z.int(), (tx, id) => void tx.tickets.insert(ticket(id)), { allow: true }) };
 
@@ -52,7 +52,7 @@ async function synced(rows: number, clients: number) {
 export const syncedList: SideOf = async (n) => ({ measure: steps(20, await synced(n, 1)) });
 
 export const syncedClients: SideOf = async (n) => {
-  const measure = steps(5, await synced(20, n));
+  const measure = steps(5, await synced(10, n));
   return { measure: async () => (await measure()) / n };
 };
 
@@ -85,7 +85,7 @@ export const offline: SideOf = async (n) => ({ measure: steps(20, (await offline
 export const offlineStored: SideOf = async (n) => {
   const { add } = await offlineClient(n, { storage: `queue-${n}` });
   // The database runs each request in a turn of its own, and a client does not tell when it has stored a command.
-  const turns = (count: number) => steps(count, () => nextTurn())();
+  const turns = (count: number) => repeat(count, () => nextTurn());
   await turns(10 * n);
   const addAndStore = () => {
     add();

@@ -8,7 +8,7 @@ import * as z from 'zod';
 
 import { commitAll, definitions, events, fill, inFolder, newSqlite, reopened, retitle, tables } from '../desk.js';
 import { REPEATS_MAX } from '../goals.js';
-import { steps, timed, times, type Pair, type Side, type SideOf } from '../side.js';
+import { repeat, steps, timed, times, type Pair, type Side, type SideOf } from '../side.js';
 
 interface Paid {
   readonly type: 'Paid';
@@ -83,7 +83,7 @@ export const run: SideOf = async (n) => {
   const store = await withCommands();
   let runs = 0;
   const next = () => store.run('visit', runs, { id: `request-${runs++}` });
-  await steps(n, next)();
+  await repeat(n, next);
   return { measure: steps(100, next), check: () => strictEqual(store.read(visitsIn), runs) };
 };
 
@@ -117,7 +117,7 @@ export const replay: SideOf = async (n) => {
   const store = await withCommands();
   const at = store.head;
   const handler = serve(store, { commands, record: true, authenticate: () => undefined });
-  await steps(n, (i) => handler.run('visit', i, { user: { id: 'ada' } }))();
+  await repeat(n, (i) => handler.run('visit', i, { user: { id: 'ada' } }));
   return {
     async measure() {
       using onto = await store.fork({ at });
