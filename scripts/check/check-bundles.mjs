@@ -54,7 +54,7 @@ const PROGRAMS = [
   {
     entry: 'memoir/query',
     above: 'memoir/core',
-    kBMax: 25.5,
+    kBMax: 26,
     prints: [0, 1, 't1'],
     source: `
       import { queryOn } from 'memoir/query';

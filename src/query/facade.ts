@@ -17,6 +17,7 @@ export { compileRead, compileSteps, compileTest, withoutPauses } from './engine/
 export { ENTRY_BYTES, readerOf, Run } from './engine/run.js';
 export { compileRows } from './engine/selection.js';
 export { compileKey, compileOrder, compilePath, idBytes, idOfAll, typeOf } from './engine/values.js';
+export type { ListEdit } from './incremental/list-edit.js';
 export { LiveResult } from './incremental/live-result.js';
 export { Router, type Watcher } from './incremental/router.js';
 export type { Filter, Route } from './incremental/routes.js';

@@ -11,8 +11,8 @@ import { compileSteps } from '../engine/read.js';
 import type { Run } from '../engine/run.js';
 import { idOfAll } from '../engine/values.js';
 import { Extreme } from './extreme.js';
-import { Operator, type Item, type Window } from './operator.js';
-import { insertSorted, removeSorted } from './sorted.js';
+import { Operator, type Edit, type Item, type Window } from './operator.js';
+import { insertSorted, removeSorted, replaceSorted } from './sorted.js';
 import type { Step } from './step.js';
 import type { QueryContext } from './tracker.js';
 import { cloneStored } from '../../codecs/values/plain-data.js';
@@ -56,7 +56,7 @@ export class GroupOperator extends Operator<GroupWindow> {
     return super.bytes + this.#groupBytes;
   }
 
-  *update(step: Step): Steps<Iterable<Window>> {
+  *update(step: Step): Steps<Iterable<readonly [Window, Edit]>> {
     const changes = yield* this.tracker.take(step);
     if (changes.size === 0) return [];
     const changed = new Map<GroupWindow, Set<LiveGroup>>();
@@ -69,11 +69,12 @@ export class GroupOperator extends Operator<GroupWindow> {
     };
     yield* each(step.after.meter, changes.values(), ({ before }) => apply(before, step.before, -1));
     yield* each(step.after.meter, changes.values(), ({ after }) => apply(after, step.after, 1));
+    const edits: [Window, Edit][] = [];
     for (const [window, groups] of changed) {
       yield* this.#refillExtremes(window, groups, step.after);
-      yield* this.#publish(window, groups, step.after);
+      edits.push([window, yield* this.#publish(window, groups, step.after)]);
     }
-    return changed.keys();
+    return edits;
   }
 
   protected *read(empty: Window, run: Run): Steps<GroupWindow> {
@@ -138,7 +139,7 @@ export class GroupOperator extends Operator<GroupWindow> {
   }
 
   /** Replaces the items of changed groups, and forgets the groups that have no rows. */
-  *#publish(window: GroupWindow, changed: Iterable<LiveGroup>, { meter }: Run): Steps<void> {
+  *#publish(window: GroupWindow, changed: Iterable<LiveGroup>, { meter }: Run): Steps<Edit> {
     const removed: Item[] = [];
     const added: Item[] = [];
     yield* each(meter, changed, (group) => {
@@ -153,8 +154,11 @@ export class GroupOperator extends Operator<GroupWindow> {
       if (old !== undefined) removed.push(old);
       if (group.item !== undefined) added.push(group.item);
     });
-    const kept = yield* removeSorted(meter, window.items, removed, this.compare);
-    window.items = yield* insertSorted(meter, kept, added, this.compare);
+    if (!replaceSorted(window.items, removed, added, this.compare)) {
+      const kept = yield* removeSorted(meter, window.items, removed, this.compare);
+      window.items = yield* insertSorted(meter, kept, added, this.compare);
+    }
+    return { removed, added };
   }
 
   /** Returns the result item for a group's current measures. Reuses the existing item if they are unchanged. */

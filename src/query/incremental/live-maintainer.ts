@@ -9,7 +9,8 @@
 // none is called before all results are updated.
 //
 // The store must call `deliver` for every batch, in order, and `reset` when it has replaced its state. It must not
-// deliver a batch during `subscribe` or another delivery. The head of the log may be ahead of the delivered batch.
+// deliver a batch during `subscribe` or another delivery, or reset during a delivery: an observer must get each edit.
+// The head of the log may be ahead of the delivered batch.
 //
 // Subscribers can rely on this:
 // - `subscribe` emits the result at the head before it returns, unless it needs a projection that is being rebuilt.
@@ -29,6 +30,7 @@ import { MAINTAINER } from '../../engine/views/live/maintainer.js';
 import type { Equality, Maintainer, MaintainerHost, Stamped } from '../../engine/views/live/maintainer.js';
 import type { Selection } from '../checked-query.js';
 import { Run } from '../engine/run.js';
+import type { ListEdit } from './list-edit.js';
 import { LiveResult, type Observer, type StoreContext } from './live-result.js';
 import { Router } from './router.js';
 import type { Step } from './step.js';
@@ -99,8 +101,8 @@ class LiveMaintainer implements Maintainer {
     if (this.#scheduled.size === 0) return;
     const results = [...this.#scheduled].sort((a, b) => a.order - b.order);
     this.#scheduled = new Set();
-    for (const result of results) this.#update(result, step);
-    for (const result of results) this.#notifyAll(result);
+    const edits = results.map((result) => this.#update(result, step));
+    for (const [i, result] of results.entries()) this.#notifyAll(result, edits[i]);
   }
 
   reset(): void {
@@ -158,14 +160,15 @@ class LiveMaintainer implements Maintainer {
     }
   }
 
-  #update(result: LiveResult, step: Step): void {
+  #update(result: LiveResult, step: Step): ListEdit | undefined {
     this.#host.countRun();
     try {
-      runStepsNow(result.update(step, this.#offset));
+      return runStepsNow(result.update(step, this.#offset));
     } catch (error) {
       // Recompute the result if a projection's previous state is unreadable, as after some rebuilds and erasures.
       if (error instanceof MemoirError && error.code === 'ProjectionStale') this.#start(result);
       else this.#fail(result, error);
+      return undefined;
     }
   }
 
@@ -181,11 +184,11 @@ class LiveMaintainer implements Maintainer {
     if (this.#shared.get(result.key) === result) this.#shared.delete(result.key);
   }
 
-  #notifyAll(result: LiveResult): void {
+  #notifyAll(result: LiveResult, edit?: ListEdit): void {
     if (this.#waiting.has(result)) return;
     // Iterate over a copy, as a subscriber may add or remove others. `subscribe` has already notified new ones.
     for (const observer of Array.from(result.observers))
-      if (result.observers.has(observer)) notify(observer, result, result.offset);
+      if (result.observers.has(observer)) notify(observer, result, result.offset, edit);
   }
 }
 
@@ -195,10 +198,10 @@ function sharingKeyOf(selection: Selection): unknown {
   return text.includes('"kind":"custom"') ? selection : text;
 }
 
-function notify(observer: Observer, result: LiveResult, offset: number): void {
+function notify(observer: Observer, result: LiveResult, offset: number, edit?: ListEdit): void {
   if (result.failure !== undefined) return observer.error(result.failure.error);
   try {
-    observer.next(result, offset);
+    observer.next(result, offset, edit);
   } catch (error) {
     observer.error(error);
   }

@@ -11,12 +11,17 @@ type Sink = SafeSink<Stamped<unknown>>;
 /** Emits each result that differs from the last one that it emitted. */
 export function resultObserver(sink: Sink, equal: Equality<never>): Observer {
   let last: readonly unknown[] | undefined;
+  let version: number | undefined;
   return {
     next(result, offset) {
       const { values } = result;
-      if (values === last) return;
+      if (result.version === version || (values === last && equal === equalPlain)) return;
+      version = result.version;
       const value = result.resultOf(values);
-      const isEqual = last !== undefined && equal(result.resultOf(last) as never, value as never);
+      // A custom `equal` gets a copy, since it may change its arguments.
+      const isEqual =
+        last !== undefined &&
+        (equal === equalPlain ? equalPlain(last, values) : equal(result.resultOf(last) as never, value as never));
       refusePromise('equal', isEqual);
       if (isEqual) {
         // With deep equality, remember the newer list: it shares rows with later ones, so it compares faster. A custom
@@ -34,11 +39,13 @@ export function resultObserver(sink: Sink, equal: Equality<never>): Observer {
 /** Emits how each result differs from the one before. The first one is compared with an empty list. */
 export function changesObserver(sink: Sink): Observer {
   let last: readonly Item[] | undefined;
+  let version: number | undefined;
   return {
-    next(result, offset) {
-      if (result.items === last) return;
+    next(result, offset, edit) {
+      if (result.version === version) return;
+      version = result.version;
       const isFirst = last === undefined;
-      const changes = result.changesSince(last ?? []);
+      const changes = result.changesSince(last ?? [], isFirst ? undefined : edit);
       last = result.items;
       if (isFirst || !isEmpty(changes)) sink.next({ offset, value: changes });
     },

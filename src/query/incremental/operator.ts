@@ -15,7 +15,7 @@
 //   are at least `end` of them, unless the selection has fewer.
 // - Each item that `shown` returns has its value. Values are never mutated: a change replaces the item, and a new value
 //   that equals that of the replaced item is the same object.
-// - `update` returns every window whose shown items have changed, and possibly others.
+// - `update` returns every window whose shown items have changed, and possibly others, each with its `Edit`.
 
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { KeyPart } from '../../codecs/keys/key.js';
@@ -49,6 +49,15 @@ export interface Window {
   result: unknown;
   /** Functions that remove the routes of this window. */
   unwatch: readonly (() => void)[];
+}
+
+/**
+ * What a batch does to one window. It has all items that leave, and all that enter before the last one that stays. It
+ * may also have items that are in the window neither before nor after the batch.
+ */
+export interface Edit<I extends Item = Item> {
+  readonly removed: I[];
+  readonly added: I[];
 }
 
 /** The memory of a window with its routes, in bytes. */
@@ -99,7 +108,7 @@ export abstract class Operator<W extends Window = Window> {
   }
 
   /** Applies a batch, and returns the windows whose items may have changed. */
-  abstract update(step: Step): Steps<Iterable<Window>>;
+  abstract update(step: Step): Steps<Iterable<readonly [Window, Edit]>>;
 
   /** Reads the items of a new window, and adds the operator's own state to it. */
   protected abstract read(window: Window, run: Run): Steps<W>;

@@ -1,3 +1,4 @@
+import type { Excerpt } from './list-edit.js';
 import type { Item, Operator } from './operator.js';
 
 /** A row of a result. `key` is its primary key, or the key of its group: one value, or a list of several. */
@@ -19,39 +20,48 @@ export interface ResultChanges<R> {
 
 type MutableChanges = { readonly [K in keyof ResultChanges<unknown>]: ResultChanges<unknown>[K][number][] };
 
-/** Compares two results of one query. */
+/** A whole list, or an excerpt with its positions. */
+type Part = Pick<Excerpt, 'items'> & Partial<Excerpt>;
+
+function positionIn({ positions }: Part, index: number): number {
+  return positions?.[index] ?? index;
+}
+
+/** Compares two results of one query: either as a whole, or by the two excerpts of a `ListEdit`. */
 export function changesBetween(
-  old: readonly Item[],
-  now: readonly Item[],
+  old: Part,
+  now: Part,
   compare: Operator['compare'],
   keyOf: (item: Item) => unknown,
 ): ResultChanges<unknown> {
   const changes: MutableChanges = { removed: [], added: [], moved: [], changed: [] };
   const rowOf = (item: Item): ResultRow<unknown> => ({ key: keyOf(item), row: item.value });
   const compareContent = (from: number, to: number): void => {
-    if (old[from]!.value !== now[to]!.value) changes.changed.push({ ...rowOf(now[to]!), to });
+    const item = now.items[to]!;
+    if (old.items[from]!.value !== item.value) changes.changed.push({ ...rowOf(item), to: positionIn(now, to) });
   };
   const { departures, arrivals } = align(old, now, compare, compareContent);
   // A row that is both a departure and an arrival has moved. Other arrivals were added.
   for (const to of arrivals) {
-    const item = now[to]!;
+    const item = now.items[to]!;
     const from = departures.get(item.id);
     if (from === undefined) {
-      changes.added.push({ ...rowOf(item), to });
+      changes.added.push({ ...rowOf(item), to: positionIn(now, to) });
     } else {
       departures.delete(item.id);
-      changes.moved.push({ ...rowOf(item), from, to });
+      changes.moved.push({ ...rowOf(item), from: positionIn(old, from), to: positionIn(now, to) });
       compareContent(from, to);
     }
   }
-  for (const from of departures.values()) changes.removed.push({ ...rowOf(old[from]!), from });
+  for (const from of departures.values())
+    changes.removed.push({ ...rowOf(old.items[from]!), from: positionIn(old, from) });
   return changes;
 }
 
 interface Alignment {
-  /** The old positions of the rows that have left their place, by id. */
+  /** The old indexes of the rows that have left their place, by id. */
   readonly departures: Map<unknown, number>;
-  /** The new positions of the rows that were not in that place before. */
+  /** The new indexes of the rows that were not in that place before. */
   readonly arrivals: readonly number[];
 }
 
@@ -61,11 +71,16 @@ interface Alignment {
  * @param onReplaced is called for each row that has kept its place, but has a new item
  */
 function align(
-  old: readonly Item[],
-  now: readonly Item[],
+  oldPart: Part,
+  newPart: Part,
   compare: Operator['compare'],
   onReplaced: (from: number, to: number) => void,
 ): Alignment {
+  const old = oldPart.items;
+  const now = newPart.items;
+  // In excerpts, a row has kept its place only if equally many of the omitted rows come before it.
+  const isSamePlace = (from: number, to: number): boolean =>
+    positionIn(oldPart, from) - from === positionIn(newPart, to) - to;
   const departures = new Map<unknown, number>();
   const arrivals: number[] = [];
   let from = 0;
@@ -73,7 +88,7 @@ function align(
   while (from < old.length && to < now.length) {
     const oldItem = old[from]!;
     const newItem = now[to]!;
-    if (oldItem === newItem || Object.is(oldItem.id, newItem.id)) {
+    if (oldItem === newItem || (Object.is(oldItem.id, newItem.id) && isSamePlace(from, to))) {
       if (oldItem !== newItem) onReplaced(from, to);
       from++;
       to++;

@@ -10,8 +10,8 @@ import { compileFirstRows, project, projectedBytes } from '../engine/selection.j
 import { compileSortKey, sortKeyBytes } from '../engine/sort-key.js';
 import { compileKey, compilePath, idBytes } from '../engine/values.js';
 import { GroupOperator } from './group-operator.js';
-import { Operator, type Item, type Window } from './operator.js';
-import { insertSorted, removeSorted } from './sorted.js';
+import { Operator, type Edit, type Item, type Window } from './operator.js';
+import { insertSorted, removeSorted, replaceSorted } from './sorted.js';
 import type { Step } from './step.js';
 import type { QueryContext } from './tracker.js';
 import { withOwnBytes } from '../../codecs/values/stored-bytes.js';
@@ -34,11 +34,7 @@ interface Relation {
   readonly keyOf: (row: unknown) => KeyPart[] | undefined;
 }
 
-/** What a batch does to one window. */
-interface Edit {
-  readonly removed: RowItem[];
-  readonly added: RowItem[];
-}
+type RowEdit = Edit<RowItem>;
 
 /**
  * A window keeps this many rows beyond its limit, so that few removals have to read the table. Once a window runs out
@@ -85,18 +81,18 @@ class RowOperator extends Operator<RowWindow> {
     return this.#relations.reduce((sum, { operator }) => sum + operator.bytes, own);
   }
 
-  *update(step: Step): Steps<Iterable<Window>> {
+  *update(step: Step): Steps<Iterable<readonly [Window, Edit]>> {
     const run = step.after;
     for (const { operator } of this.#relations) yield* this.#updateRelation(operator, step);
     const changes = yield* this.tracker.take(step);
     if (changes.size === 0) return [];
-    const edits = new Map<RowWindow, Edit>();
+    const edits = new Map<RowWindow, RowEdit>();
     const replaced = new Map<unknown, RowItem>();
     yield* each(run.meter, changes, ([id, { after }]) => this.#edit(edits, replaced, id, after, run));
     for (const [window, edit] of edits) yield* this.#apply(window, edit, run, replaced);
     // Release the old items last, so that related rows which they share with new items are not read again.
     for (const { removed } of edits.values()) yield* this.#releaseRelated(removed, run);
-    return edits.keys();
+    return edits;
   }
 
   protected *read(empty: Window, run: Run): Steps<RowWindow> {
@@ -114,7 +110,7 @@ class RowOperator extends Operator<RowWindow> {
   /** Updates related rows. An item that contains a changed result counts as changed itself. */
   *#updateRelation(operator: Operator, step: Step): Steps<void> {
     const { meter } = step.after;
-    for (const window of yield* operator.update(step)) {
+    for (const [window] of yield* operator.update(step)) {
       if (meter.isDue()) yield;
       if (refreshResult(operator, window))
         yield* each(meter, window.owners as Set<RowItem>, ({ id, stored }) => this.tracker.touch(id, stored));
@@ -123,7 +119,7 @@ class RowOperator extends Operator<RowWindow> {
 
   /** Records a row's change in `edits`: moves its old item to `replaced`, and adds a new one if it is in a window. */
   #edit(
-    edits: Map<RowWindow, Edit>,
+    edits: Map<RowWindow, RowEdit>,
     replaced: Map<unknown, RowItem>,
     id: unknown,
     row: Row | undefined,
@@ -142,8 +138,15 @@ class RowOperator extends Operator<RowWindow> {
   }
 
   /** Applies an edit to a window, and adds the items for which there is no more room to its `removed`. */
-  *#apply(window: RowWindow, { removed, added }: Edit, run: Run, replaced: ReadonlyMap<unknown, Item>): Steps<void> {
+  *#apply(window: RowWindow, { removed, added }: RowEdit, run: Run, replaced: ReadonlyMap<unknown, Item>): Steps<void> {
     const { meter } = run;
+    if (replaceSorted(window.items, removed, added, this.compare)) {
+      for (const item of added) this.#items.set(item.id, item);
+      // No item has moved, so one needs a value only if the old one had it.
+      const shown = added.filter((_, i) => removed[i]!.related !== undefined);
+      return yield* this.#computeValues(shown, run, replaced);
+    }
+    const showedAll = this.#showsAll(window);
     const kept = yield* removeSorted(meter, window.items, removed, this.compare);
     const last = kept.at(-1);
     const inserted: RowItem[] = [];
@@ -159,9 +162,12 @@ class RowOperator extends Operator<RowWindow> {
       this.#capacity = this.end + Math.max(this.selection.limit, SPARE_MIN);
       yield* this.#refill(window, run);
     }
-    // Without a limit or an offset, only the inserted items can lack values, so skip the others.
-    const showsAll = this.end === Infinity && !this.selection.offset;
-    yield* this.#computeValues(showsAll ? inserted : this.shown(window), run, replaced);
+    // Without spare or skipped items, only the inserted ones can lack values, so skip the others.
+    yield* this.#computeValues(showedAll && this.#showsAll(window) ? inserted : this.shown(window), run, replaced);
+  }
+
+  #showsAll({ isComplete, items }: RowWindow): boolean {
+    return isComplete && items.length <= this.end && !this.selection.offset;
   }
 
   #evictSurplus(window: RowWindow, evicted: Item[], run: Run): Steps<void> {
@@ -240,7 +246,7 @@ class RowOperator extends Operator<RowWindow> {
   }
 }
 
-function editOf(edits: Map<RowWindow, Edit>, window: RowWindow): Edit {
+function editOf(edits: Map<RowWindow, RowEdit>, window: RowWindow): RowEdit {
   let edit = edits.get(window);
   if (edit === undefined) {
     edit = { removed: [], added: [] };

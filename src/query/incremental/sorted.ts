@@ -3,7 +3,7 @@ import { each, type RunMeter } from '../engine/pausing.js';
 import type { Comparator } from '../engine/values.js';
 
 /** With more changes than this, one pass over a list is faster than moving its tail for each of them. */
-const SPLICES_MAX = 100;
+export const SPLICES_MAX = 100;
 
 /** The position of the first item that is not less than the given one. */
 export function positionOf<A>(list: readonly A[], item: A, compare: Comparator<A>): number {
@@ -15,6 +15,14 @@ export function positionOf<A>(list: readonly A[], item: A, compare: Comparator<A
     else high = middle;
   }
   return low;
+}
+
+/** Replaces items of a sorted list, if each new one sorts like the old one with its index. Otherwise returns false. */
+export function replaceSorted<A>(list: A[], old: readonly A[], items: readonly A[], compare: Comparator<A>): boolean {
+  if (items.length !== old.length || items.length > SPLICES_MAX) return false;
+  if (items.some((item, i) => compare(item, old[i]!) !== 0)) return false;
+  for (const item of items) list[positionOf(list, item, compare)] = item;
+  return true;
 }
 
 /** Removes items from a sorted list, which must have each of them and no ties. Returns the list, or a new one. */

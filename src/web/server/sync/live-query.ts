@@ -1,4 +1,4 @@
-import { each, LiveResult, Run, type Selection } from '../../../query/facade.js';
+import { each, LiveResult, Run, type ListEdit, type Selection } from '../../../query/facade.js';
 import { equalPlain, type Steps } from '../../../core/facade.js';
 import type { Problem } from '../../protocol/problem.js';
 import { isServedAsRows } from '../../protocol/served-form.js';
@@ -94,30 +94,31 @@ export class LiveQuery {
     }
     const meter = new QueryMeter(this.#parts, this.#charge);
     this.#parts.reader.states.countRun();
-    yield* this.#result.update(
+    const edit = yield* this.#result.update(
       { before: new Run(from.view, meter), after: new Run(to.view, meter) },
       to.position.offset,
     );
-    return yield* this.#encode();
+    return yield* this.#encode(edit);
   }
 
   stop(): void {
     this.#result.stop();
   }
 
-  *#encode(): Steps<Version> {
+  *#encode(edit?: ListEdit): Steps<Version> {
     const { values } = this.#result;
     if (values !== this.#values) {
       this.#values = values;
-      this.#version = this.#rows === undefined ? yield* this.#encodeResult(values) : yield* this.#encodeRows(values);
+      this.#version =
+        this.#rows === undefined ? yield* this.#encodeResult(values) : yield* this.#encodeRows(values, edit);
     }
     const encoded = this.#rows?.bytes ?? bytesOf(this.#version.result!);
     this.#charge.resize(roundUp(this.#compiledBytes + this.#result.bytes + encoded));
     return this.#version;
   }
 
-  *#encodeRows(values: readonly unknown[]): Steps<Version> {
-    const rows = yield* this.#rows!.replace(values);
+  *#encodeRows(values: readonly unknown[], edit: ListEdit | undefined): Steps<Version> {
+    const rows = yield* this.#rows!.replace(values, edit);
     return rows === this.#version.rows ? this.#version : { rows };
   }
 

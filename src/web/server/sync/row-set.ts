@@ -1,4 +1,4 @@
-import { each, ENTRY_BYTES, idBytes, type Selection } from '../../../query/facade.js';
+import { each, ENTRY_BYTES, idBytes, type ListEdit, type Selection } from '../../../query/facade.js';
 import { originalOf, type Steps } from '../../../core/facade.js';
 import type { Row } from '../access/policy.js';
 import type { UserQuery } from '../access/user-query.js';
@@ -67,17 +67,16 @@ export class RowSet {
     return this.#tables.reduce((sum, { bytes }) => sum + bytes, ENTRY_BYTES * (this.#refCounts?.size ?? 0));
   }
 
-  /** Updates the set to a new result. If this throws, earlier versions stay valid, but the set must be discarded. */
-  *replace(result: readonly unknown[]): Steps<RowsVersion> {
+  /**
+   * Updates the set to a new result. If this throws, earlier versions stay valid, but the set must be discarded.
+   *
+   * @param edit how the result differs from the last one, if that is known
+   */
+  *replace(result: readonly unknown[], edit?: ListEdit): Steps<RowsVersion> {
     const { limits } = this.#parts;
     if (result.length > limits.rowsPerQuery) throw limitExceeded(limits, 'rowsPerQuery');
-    const old = this.#result;
-    let start = 0;
-    let end = result.length;
-    let oldEnd = old.length;
-    while (start < end && start < oldEnd && result[start] === old[start]) start++;
-    for (; start < end && start < oldEnd && result[end - 1] === old[oldEnd - 1]; end--) oldEnd--;
-    const { added, removed } = yield* this.#differences(old.slice(start, oldEnd), result.slice(start, end));
+    const [old, now] = edit ? [valuesOf(edit.old), valuesOf(edit.now)] : withoutEqualEnds(this.#result, result);
+    const { added, removed } = yield* this.#differences(old, now);
     yield* this.#count(added, this.#root, 1);
     yield* this.#count(removed, this.#root, -1);
     this.#result = result;
@@ -171,6 +170,20 @@ export class RowSet {
     else counts.set(value, before + step);
     return before > 0 && before + step > 0;
   }
+}
+
+function valuesOf({ items }: ListEdit['old']): readonly unknown[] {
+  return items.map(({ value }) => value);
+}
+
+/** Two lists without the values that both start or end with. */
+function withoutEqualEnds(old: readonly unknown[], now: readonly unknown[]): [unknown[], unknown[]] {
+  let start = 0;
+  let end = now.length;
+  let oldEnd = old.length;
+  while (start < end && start < oldEnd && now[start] === old[start]) start++;
+  for (; start < end && start < oldEnd && now[end - 1] === old[oldEnd - 1]; end--) oldEnd--;
+  return [old.slice(start, oldEnd), now.slice(start, end)];
 }
 
 /** For each table in a selection, the fields that hold a row's related rows. */

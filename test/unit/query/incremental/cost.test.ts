@@ -1,8 +1,10 @@
 import * as t from 'io-ts';
 import { createStore, table, type View } from 'memoir';
-import { queryOn, type Query } from 'memoir/query';
-import { afterEach, describe, expect, it } from 'vitest';
+import { changesOf, queryOn, type Query } from 'memoir/query';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 
+import { LiveResult } from '../../../../src/query/incremental/live-result.js';
+import { Operator } from '../../../../src/query/incremental/operator.js';
 import { expectNoErrors, resultsOf } from '../../../support/assertions/live-results.js';
 import { board, query, rowsRead, type tables, teams, tracker, type Tx } from '../../../support/queries/live-tracker.js';
 
@@ -86,6 +88,56 @@ describe('the rows that a batch makes a live query read', () => {
     const lower = (tx: Tx) => Array.from({ length: 20 }, (_, i) => tx.issues.update(20 + i, { rank: -i }));
     expect(rowsRead(() => store.transact(lower))).toBe(41);
     expect(results.at(-1)).toEqual([{ assignee: 0, top: 19 }]);
+  });
+});
+
+describe('a batch that changes one row of a long result', () => {
+  const ranked = query('issues', { orderBy: { rank: 'asc' } });
+  const ranks = query('issues', { groupBy: ['rank'], measures: { points: { sum: 'points' } } });
+  const writes: [string, (tx: Tx) => unknown][] = [
+    ['changed', (tx) => tx.issues.update(70, { points: 2 })],
+    ['moved', (tx) => tx.issues.update(70, { rank: 400.5 })],
+    ['inserted', (tx) => tx.issues.insert({ id: 1e6, assignee: 0, open: true, points: 1, rank: 70.5 })],
+    ['deleted', (tx) => tx.issues.delete(70)],
+  ];
+
+  it.each(writes)('copies no list for changesOf if the row is %s', (_, write) => {
+    const store = tracker(500);
+    const emitted = [resultsOf(store.live(changesOf(ranked))), resultsOf(store.live(changesOf(ranks)))];
+    const copies = vi.spyOn(Operator.prototype, 'shown');
+    onTestFinished(() => copies.mockRestore());
+    store.transact(write);
+    expect(emitted.map(({ length }) => length)).toEqual([2, 2]);
+    expect(copies).toHaveBeenCalledTimes(0);
+  });
+
+  it.each([{}, { limit: 300 }])('builds no list if the query does not select the field, with %o', (options) => {
+    const store = tracker(500);
+    const joined = query('issues', { select: ['rank'], with: { assignee: { select: ['team'] } }, ...options });
+    const results = resultsOf(store.live(joined));
+    const lists = [vi.spyOn(Operator.prototype, 'shown'), vi.spyOn(LiveResult.prototype, 'resultOf')];
+    onTestFinished(() => lists.forEach((spy) => spy.mockRestore()));
+    store.transact((tx) => tx.issues.update(70, { points: 2 }));
+    expect(lists.map(({ mock }) => mock.calls.length)).toEqual([0, 0]);
+    store.transact((tx) => tx.issues.update(70, { rank: -1 }));
+    expect(results.slice(1)).toEqual([joined(store.now())]);
+  });
+
+  it('still asks a custom `equal` if the query does not select the field', () => {
+    const store = tracker(500);
+    const results = resultsOf(store.live(query('issues', { select: ['rank'] }), { equal: () => false }));
+    store.transact((tx) => tx.issues.update(70, { points: 2 }));
+    expect(results).toEqual([results[0], results[0]]);
+  });
+
+  it('is not repeated for a subscriber that joins while the batch is delivered', () => {
+    const store = tracker(500);
+    let late: unknown[] = [];
+    store.live(ranks).subscribe((groups) => groups.length < 500 && (late = resultsOf(store.live(changesOf(ranked)))));
+    const early = resultsOf(store.live(changesOf(ranked)));
+    store.transact((tx) => tx.issues.delete(70));
+    store.transact((tx) => tx.issues.insert({ id: 70, assignee: 0, open: true, points: 1, rank: 70 }));
+    expect(late).toMatchObject([{ added: { length: 499 } }, early[2]!]);
   });
 });
 
