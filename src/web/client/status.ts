@@ -14,7 +14,8 @@ interface StatusParts {
 export function statusOf(connection: ClientStatus['connection'], parts: StatusParts): ClientStatus {
   const { queue, replica, sender, receiver } = parts;
   const { problem, needs } = sender.loop.problem === undefined ? receiver.loop : sender.loop;
-  const commands = queue.all.slice();
+  const commands = queue.all;
+  const { length } = commands;
   let waiting: ClientStatus['waiting'] | undefined;
   return {
     connection,
@@ -23,6 +24,7 @@ export function statusOf(connection: ClientStatus['connection'], parts: StatusPa
     get waiting() {
       return (waiting ??= Object.freeze(
         commands
+          .slice(0, length)
           .filter((command) => queue.isUnanswered(command))
           .map((command) => describe(command, replica.needsServer(command))),
       ));

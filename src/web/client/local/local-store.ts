@@ -50,7 +50,10 @@ interface Overlay {
   readonly view: View<Tables>;
   readonly coverage: Coverage;
   /** The rows that the waiting commands have changed, by table and `idOfRow`. */
-  readonly changes: Map<string, Map<string, ServerRow & { after: Row | undefined }>>;
+  readonly changes: Map<
+    string,
+    Map<string, Omit<ServerRow, 'row'> & { before: Row | undefined; after: Row | undefined }>
+  >;
 }
 
 /** The rows of the server, with the effects of waiting commands on top. */
@@ -102,7 +105,9 @@ export class LocalStore {
 
   /** Takes back the effects of all commands, and writes rows of the server. */
   rewind(changed: ServerRows): void {
-    const overwritten = [...(this.#overlay?.changes.values() ?? [])].flatMap((rows) => [...rows]);
+    const overwritten = [...(this.#overlay?.changes.values() ?? [])].flatMap((rows) =>
+      Array.from(rows, ([id, { table, key, before }]) => [id, { table, key, row: before }] as const),
+    );
     const rows = overwritten.length === 0 ? changed : new Map<string, ServerRow>([...overwritten, ...changed]);
     if (rows.size > 0) this.#write(rows);
     this.#overlay?.view.close();
@@ -116,7 +121,7 @@ export class LocalStore {
     for (const { table, before, after } of batch.changes as readonly (Partial<ChangedRow> & { table: string })[]) {
       const key = this.#tables.get(table)!.primaryKey.map((field) => (before ?? after)![field]);
       const rows = getOrInsert(changes, table, () => new Map());
-      getOrInsert(rows, idOfRow({ table, key }), () => ({ table, key, row: before, after })).after = after;
+      getOrInsert(rows, idOfRow({ table, key }), () => ({ table, key, before, after })).after = after;
     }
   }
 
@@ -127,8 +132,7 @@ export class LocalStore {
     if (groups) freezePlain(value, true);
     if (!tablesOf(selection).some((table) => this.#overlay?.changes.has(table))) return { value, isLoading: false };
     const { coverage, changes } = this.#overlay!;
-    const changesOf = (table: string): readonly ChangedRow[] =>
-      Array.from(changes.get(table)?.values() ?? [], ({ row, after }) => ({ before: row, after }));
+    const changesOf = (table: string): Iterable<ChangedRow> => changes.get(table)?.values() ?? [];
     const result = this.store.read((view) => new OptimisticResult(selection, value, view, coverage, changesOf, groups));
     return { value: result.value, isLoading: !result.isComplete };
   }

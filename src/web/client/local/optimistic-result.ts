@@ -44,7 +44,7 @@ export class OptimisticResult {
   readonly value: unknown;
   readonly #run: Run;
   readonly #coverage: Coverage;
-  readonly #changesOf: (table: string) => readonly ChangedRow[];
+  readonly #changesOf: (table: string) => Iterable<ChangedRow>;
   readonly #groups: RelatedGroups | undefined;
 
   /** @param value the result of the selection on the view, which has the effects of the commands */
@@ -53,7 +53,7 @@ export class OptimisticResult {
     value: unknown,
     view: object,
     coverage: Coverage,
-    changesOf: (table: string) => readonly ChangedRow[],
+    changesOf: (table: string) => Iterable<ChangedRow>,
     groups: RelatedGroups | undefined,
   ) {
     this.#run = new Run(view);
@@ -66,9 +66,14 @@ export class OptimisticResult {
   /** True if commands may have made the result uncertain. Checks only changed rows, to stay fast for long results. */
   #mayBeUncertain(selection: Selection): boolean {
     if (selection.group !== undefined) return false;
-    const rows = this.#movedRows(selection);
     // Do not short-circuit: each call may clear `isComplete`.
     const isRelatedUncertain = selection.with.map((included) => this.#mayBeUncertain(included)).includes(true);
+    if (!hasLinks(selection.where)) {
+      // Thousands of commands may wait, so do not list their rows if the first moved one decides, or none can.
+      if (selection.limit < Infinity) return isRelatedUncertain || !this.#moves(selection).next().done;
+      if (selection.with.length === 0) return false;
+    }
+    const rows = this.#movedRows(selection);
     const lacksRelated = (row: Row): boolean =>
       selection.with.some((included) => {
         const key = compileKey(included.from)(row);
@@ -147,13 +152,20 @@ export class OptimisticResult {
     return !readsOtherRows || !exists(unfiltered(included), key, this.#run);
   }
 
-  /** The old and new versions of rows whose place in the result, or whose related rows, commands may have changed. */
-  #movedRows(source: Source & Partial<Selection>): readonly Row[] {
+  /** The changes of a source's own rows that may affect their place in the result, or their related rows. */
+  *#moves(source: Source & Partial<Selection>): Generator<ChangedRow> {
     const { key: own, where, order = [], with: included = [] } = source;
     const fields = [own, fieldsIn(where), ...order.map(({ path }) => path), ...included.map(({ from }) => from)].flat();
-    const changes = this.#changesOf(source.table).filter(
-      ({ before, after }) => !before || !after || fields.some((field) => !equalPlain(before[field], after[field])),
-    );
+    for (const change of this.#changesOf(source.table)) {
+      const { before, after } = change;
+      if (!before || !after || fields.some((field) => !equalPlain(before[field], after[field]))) yield change;
+    }
+  }
+
+  /** The old and new versions of rows whose place in the result, or whose related rows, commands may have changed. */
+  #movedRows(source: Source & Partial<Selection>): readonly Row[] {
+    const { where } = source;
+    const changes = [...this.#moves(source)];
     const current: readonly Row[] = [
       ...changes.flatMap(({ after }) => (after ? [after] : [])),
       ...linksOf(where).flatMap((link) => this.#rowsWithOtherHas(source, link)),

@@ -76,6 +76,11 @@ export class ClientReplica {
     this.#tracked.delete(rows);
   }
 
+  /** How many of the shown commands would run again on another state of the server. */
+  rerunsOn(state: ServerState): number {
+    return this.#shown.filter((command) => includes(state, command) !== true).length;
+  }
+
   /** Moves to another state of the server. @param isWhole true if `rows` replace all that the client holds */
   advance(state: ServerState, rows: ServerRows, isWhole: boolean): void {
     let { local } = this;

@@ -25,6 +25,15 @@ import { isUnreadable, noStoreOf, rowsDoNotFit, serverIsBehind, ServerError } fr
 /** The pauses between requests for a query whose projection is being rebuilt. */
 const STALE_BACKOFF: Backoff = { firstMs: 250, maxMs: 2000, jitter: 'equal' };
 
+/**
+ * An update runs the waiting commands again. If those are more than this, it is delayed, and merged with the updates
+ * that arrive meanwhile. Otherwise, sending a queue would take quadratic time.
+ */
+const PROMPT_RERUNS_MAX = 500;
+
+/** The delay for each command that runs again, in ms: several times what a run takes, and a second for a full queue. */
+const RERUN_DELAY_MS = 0.1;
+
 export interface ReceiverParts {
   readonly url: string | URL;
   readonly tables: Tables;
@@ -60,6 +69,8 @@ export class Receiver {
   /** How often in succession the server has refused a query with `ProjectionStale`. */
   #staleAnswers = 0;
   #pollTimer: ReturnType<typeof setTimeout> | undefined;
+  /** Set while an update of the open stream is delayed. */
+  #delayTimer: ReturnType<typeof setTimeout> | undefined;
 
   constructor(parts: ReceiverParts) {
     this.#parts = parts;
@@ -204,18 +215,35 @@ export class Receiver {
       this.#pollUnlessPermitted();
       while (stream === this.#stream) {
         await stream.read();
-        if (stream === this.#stream) this.#applyReceived(stream);
+        if (stream !== this.#stream) return;
+        const reruns = this.#parts.replica.rerunsOn(stream.state!);
+        if (reruns <= PROMPT_RERUNS_MAX) this.#applyReceived(stream);
+        else this.#delayTimer ??= setTimeout(() => this.#applyDelayed(stream), reruns * RERUN_DELAY_MS);
       }
     } catch (error) {
-      if (stream !== this.#stream) return;
-      this.#closeStream();
-      this.loop.fail(error);
+      if (stream === this.#stream && this.#delayTimer !== undefined) this.#applyDelayed(stream);
+      this.#fail(stream, error);
     }
+  }
+
+  #applyDelayed(stream: SyncStream): void {
+    try {
+      this.#applyReceived(stream);
+    } catch (error) {
+      this.#fail(stream, error);
+    }
+  }
+
+  #fail(stream: SyncStream, error: unknown): void {
+    if (stream !== this.#stream) return;
+    this.#closeStream();
+    this.loop.fail(error);
   }
 
   /** Applies the received updates, unless the stream is still behind the one that it replaces. */
   #applyReceived(stream: SyncStream, succeeded?: () => void): void {
     const { replica, storage, onChange, onError } = this.#parts;
+    this.#cancelDelay();
     const isRewound = this.#isRewound || changesStore(stream.state, replica.state);
     const update = !isRewound && isOlder(stream.state!.position, replica.state?.position) ? undefined : stream.take();
     if (update === undefined) return;
@@ -257,7 +285,13 @@ export class Receiver {
     this.#pollTimer = setTimeout(() => this.loop.wake(), ms);
   }
 
+  #cancelDelay(): void {
+    clearTimeout(this.#delayTimer);
+    this.#delayTimer = undefined;
+  }
+
   #closeStream(): void {
+    this.#cancelDelay();
     this.#stream?.close();
     this.#stream = undefined;
   }

@@ -88,6 +88,7 @@ export class CommandQueue {
   readonly #removedAt = new WeakMap<QueuedCommand, number>();
   readonly #ended = new WeakSet<QueuedCommand>();
 
+  /** A new command is appended to this list. Any other change replaces it. */
   get all(): readonly QueuedCommand[] {
     return this.#commands;
   }

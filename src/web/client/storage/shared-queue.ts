@@ -9,7 +9,7 @@
 // - A refused command stays until its tab has the outcome, or has closed. In that case, the tab that removes it
 //   reports it.
 
-import { answerTo, groupBy, type IndexedDb, type ObjectStore } from '../../../core/facade.js';
+import { answerTo, groupBy, keysBetween, type IndexedDb, type ObjectStore } from '../../../core/facade.js';
 import type { CommandQueue, QueuedCommand } from '../queue/command-queue.js';
 import type { StoredCommand, StoredContent } from './stored-content.js';
 
@@ -26,6 +26,16 @@ export interface QueueChanges {
   readonly refused: readonly QueuedCommand[];
 }
 
+/** Where the stored commands have ended, when this tab last read or numbered them. */
+interface QueueEnd {
+  readonly order: number;
+  /** The key of the last command of each tab, by its `client`. */
+  readonly keys: ReadonlyMap<string, string>;
+}
+
+/** Sorts after every key, and after every sequence within a key. */
+const HIGHEST = '\uffff';
+
 export class SharedQueue {
   readonly #database: IndexedDb<StoredContent>;
   readonly #queue: CommandQueue;
@@ -34,6 +44,10 @@ export class SharedQueue {
   /** This tab's commands whose first write has failed. */
   readonly #unwritten = new Set<QueuedCommand>();
   #added: Promise<unknown> = Promise.resolve();
+  /** This tab's commands that were added after the last sync or numbering began. */
+  #unnumbered: QueuedCommand[] = [];
+  /** Undefined unless the last sync has succeeded. */
+  #end: QueueEnd | undefined;
 
   constructor(database: IndexedDb<StoredContent>, queue: CommandQueue) {
     this.#database = database;
@@ -57,12 +71,54 @@ export class SharedQueue {
   /** Writes new commands of this tab. */
   add(commands: readonly QueuedCommand[]): void {
     for (const command of commands) this.#known.set(keyOf(command), command);
+    this.#unnumbered.push(...commands);
     const write = (store: ObjectStore<StoredCommand>): void => {
       for (const command of commands) store.put({ ...command, order: Infinity }, keyOf(command));
     };
     const written = this.#database.transact('readwrite', (stores) => write(stores.commands), ['commands']);
     const failed = (): void => commands.forEach((command) => this.#unwritten.add(command));
     this.#added = Promise.all([this.#added, written.catch(failed)]);
+  }
+
+  /**
+   * Numbers this tab's new commands without reading the others. Returns false if that needs a sync, as when another tab
+   * has added a command. Calls must not overlap with each other, or with `sync`.
+   */
+  async numberAdded(): Promise<boolean> {
+    const added = this.#unnumbered.splice(0);
+    await this.#added;
+    const end = this.#end;
+    if (end === undefined || this.hasUnwritten) return false;
+    const number = async ({ commands }: { commands: ObjectStore<StoredCommand> }): Promise<number | undefined> => {
+      const [hasNews, records] = await Promise.all([
+        this.#hasKeysAfter(end, commands),
+        Promise.all(added.map((command) => answerTo(commands.get(keyOf(command))))),
+      ]);
+      if (hasNews || records.includes(undefined)) return undefined;
+      let { order } = end;
+      for (const record of records as StoredCommand[]) {
+        if (record.order === Infinity) commands.put({ ...record, order: ++order }, keyOf(record));
+        // Another tab has numbered it.
+        else order = Math.max(order, record.order ?? 0);
+      }
+      return order;
+    };
+    // The sync that follows a failure reports it, if it fails too.
+    const order = await this.#database.transact('readwrite', number, ['commands']).catch(() => undefined);
+    if (order !== undefined) this.#end = { ...end, order };
+    return order !== undefined;
+  }
+
+  /** True if another tab has added a command. Its key is then in a gap between the known keys of two tabs. */
+  async #hasKeysAfter({ keys }: QueueEnd, store: ObjectStore<StoredCommand>): Promise<boolean> {
+    const { client } = this.#queue;
+    const lastKeys = ['', ...new Map(keys).set(client, `${client}:${HIGHEST}`).values()].sort();
+    const gaps = lastKeys.map(async (last, i) => {
+      const next = lastKeys[i + 1];
+      const range = keysBetween(`${last}\0`, next?.slice(0, next.lastIndexOf(':') + 1) ?? HIGHEST);
+      return (await answerTo(store.getAllKeys(range, 1))).length > 0;
+    });
+    return (await Promise.all(gaps)).includes(true);
   }
 
   /** Loads stored commands into the queue, and marks those of other tabs as inherited. */
@@ -80,6 +136,8 @@ export class SharedQueue {
   /** Writes what this tab has learnt, and gives its queue what the others have written. Calls must not overlap. */
   async sync(facts: QueueFacts): Promise<QueueChanges> {
     const known = new Map(this.#known);
+    this.#unnumbered = [];
+    this.#end = undefined;
     await this.#added;
     const unwritten = [...this.#unwritten].filter((command) => known.has(keyOf(command)));
     const { kept, ...changes } = await this.#database.transact(
@@ -92,6 +150,7 @@ export class SharedQueue {
       ['commands'],
     );
     for (const command of unwritten) this.#unwritten.delete(command);
+    this.#end = { order: kept.at(-1)?.order ?? 0, keys: new Map(kept.map((one) => [one.client, keyOf(one)])) };
     this.#receive(kept, known);
     return changes;
   }

@@ -38,7 +38,7 @@ export class ClientStorage {
   readonly #parts: StorageParts;
   readonly #opening: Promise<void>;
   readonly #lock = new LockHolder();
-  readonly #queueJob = new RepeatedJob(() => this.#syncQueue());
+  readonly #queueJob = new RepeatedJob(() => this.#updateQueue());
   readonly #rowsJob = new RepeatedJob(() => this.#writeRows());
   #database: IndexedDb<StoredContent> | undefined;
   #channel: InstanceType<typeof BroadcastChannel> | undefined;
@@ -48,6 +48,7 @@ export class ClientStorage {
   readonly #added: QueuedCommand[] = [];
   #heldLocks: ReadonlySet<string> = new Set();
   #pollTimer: ReturnType<typeof setTimeout> | undefined;
+  #isSyncDue = false;
   #isDeletionDue = false;
   #isFailing = false;
   #isStalled = false;
@@ -72,13 +73,13 @@ export class ClientStorage {
     if (this.#isClosed || this.#added.push(command) > 1) return;
     queueMicrotask(() => {
       this.#writeAdded();
-      void this.syncQueue();
+      void this.#waitFor(this.#queueJob.run());
     });
   }
 
   /** Syncs the queue with the stored commands. Resolves after a sync that started after this call. */
   syncQueue(): Promise<void> {
-    return this.#waitFor(this.#queueJob.run());
+    return this.#waitFor(this.#requestSync());
   }
 
   /** Call after each update. @param changed undefined if all rows were replaced */
@@ -153,7 +154,7 @@ export class ClientStorage {
       Promise.all([answerTo(state.get(STATE)), answerTo(rows.getAll()), answerTo(commands.getAll())]),
     );
     this.#writeAdded();
-    void this.#queueJob.run();
+    void this.#requestSync();
     const [state, rows, commands] = await reading;
     if (!database.isOpen) return;
     shared.restore(commands);
@@ -171,8 +172,20 @@ export class ClientStorage {
     this.#announce();
   }
 
-  async #syncQueue(): Promise<void> {
+  #requestSync(): Promise<void> {
+    this.#isSyncDue = true;
+    return this.#queueJob.run();
+  }
+
+  /** A sync reads all commands, so this avoids it if this tab has only added some. */
+  async #updateQueue(): Promise<void> {
     await this.#opening;
+    if (!this.#isSyncDue && !this.#isClosed && (await this.#shared?.numberAdded())) this.#announce();
+    else await this.#syncQueue();
+  }
+
+  async #syncQueue(): Promise<void> {
+    this.#isSyncDue = false;
     this.#heldLocks = await heldLocks();
     const shared = this.#shared;
     if (shared === undefined || this.#isClosed) return;
@@ -239,7 +252,7 @@ export class ClientStorage {
     this.#writeAdded();
     this.#rows?.stopWaiting();
     await this.#rowsJob.run();
-    await this.#queueJob.run();
+    await this.#requestSync();
   }
 
   /** Notifies the other tabs. */

@@ -41,6 +41,57 @@ async function withStoredCommands() {
   return { world, stores };
 }
 
+describe('a tab that stores a new command', () => {
+  const add = (label: string, rank: number) => ({
+    name: 'add' as const,
+    input: { label, id: label, listId: 'todo', rank },
+  });
+
+  it('reads only that command, also behind those of closed tabs', async () => {
+    const { world, stores } = await withStoredCommands();
+    const tab = await world.open([]);
+    await world.loop.advance(1000);
+    // The sender syncs before each attempt, so let its pauses grow first.
+    await world.loop.advance(30_000);
+    // The world's own check would read all records.
+    world.browser.database.onChange = () => {};
+    const read = new Set<unknown>();
+    const watch = (record: object) =>
+      Object.defineProperty(record, 'probe', { enumerable: true, get: () => void read.add(record) });
+    const readCounts: number[] = [];
+    for (let i = 0; i < 10; i++) {
+      for (const record of stores.get('commands')!.values())
+        if (!('probe' in (record as object))) watch(record as object);
+      await world.run(tab, add(`new ${i}`, 2 + i));
+      await world.loop.advance(100);
+      readCounts.push(read.size);
+      read.clear();
+    }
+    // A poll, or an attempt to send, reads all.
+    expect(readCounts.filter((count) => count > 0).length).toBeLessThanOrEqual(2);
+    const orders = Array.from(stores.get('commands')!.values(), (record) => (record as { order: number }).order);
+    expect(orders.sort((a, b) => a - b)).toEqual(Array.from({ length: 12 }, (_, i) => i + 1));
+  });
+
+  it.each([1, 2, 3, 4])('puts it behind those of other tabs whose messages it has missed (seed %i)', async (seed) => {
+    const world = new World('stalling', seed);
+    world.setOnline(false);
+    const tabs = [await world.open([]), await world.open([]), await world.open([])];
+    for (const { page } of tabs) world.browser.channels.deaf.add(page.realm);
+    await world.loop.advance(1000);
+    for (let i = 0; i < 30; i++) {
+      await world.run(world.random.pick(tabs), add(`card ${i}`, i));
+      // Commands with the same number would be sorted by their times.
+      world.browser.clock.offset -= 1000;
+      await world.loop.advance(200);
+    }
+    world.setOnline(true);
+    await world.loop.advance(30_000);
+    const ran = world.server.journal.map(({ label }) => label).filter((label) => label.startsWith('card'));
+    expect(ran).toEqual(world.commands.map(({ label }) => label));
+  });
+});
+
 describe('the simulation of tabs', () => {
   it('finds commands out of order', async () => {
     const { world, stores } = await withStoredCommands();
