@@ -1,6 +1,7 @@
 import { invalidDefinition as invalid, show } from '../../platform/errors.js';
 import { definitionOf, type TableDefinition } from '../../codecs/definitions/table.js';
 import type { IndexSpec, PrimaryField, Table, Tables } from '../../codecs/definitions/table-types.js';
+import { RULES_VERSION } from '../definition/projection.js';
 import type { DerivedTables } from '../definition/projection-types.js';
 
 /** An untyped row, or the data of an event. */
@@ -34,6 +35,11 @@ export type FoldTables = Readonly<Record<string, FoldTable>>;
 export interface FoldedChange {
   readonly before: Row | undefined;
   readonly after: Row | undefined;
+}
+
+/** Skipping a change that has no effect can reorder the other changes of its batch, so entries of version 0 do not. */
+export function maySkipChanges(tx: FoldTables): boolean {
+  return (Reflect.get(tx, RULES_VERSION) as number) >= 1;
 }
 
 /** Numbers fields as `left0`, `left1` and so on, so that their names cannot clash with other columns. */

@@ -162,6 +162,9 @@ const statement = fc.oneof(
       tags: fc.uniqueArray(word('r', 's', 't'), { maxLength: 2 }),
     }),
   }),
+  // Keeps the join keys, so that joins check whether they can skip the change.
+  fc.record({ reprice: word('o1', 'o2', 'o3', 'o4', 'o5'), cents: fc.integer({ min: 0, max: 5 }) }),
+  fc.record({ move: word('a', 'b', 'c', 'd'), city: word('p', 'q') }),
   fc.record({ removeOrder: word('o1', 'o2', 'o3', 'o4', 'o5') }),
   fc.record({
     putCustomer: fc.record({ id: word('a', 'b', 'c', 'd'), tag: word('r', 's', 't'), city: word('p', 'q') }),
@@ -176,7 +179,7 @@ const transaction = fc.record({
 
 it('predefined folds equal a loop over all rows and batches', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(transaction, { minLength: 1, maxLength: 15 }), async (transactions) => {
+    fc.asyncProperty(fc.array(transaction, { minLength: 1, maxLength: 40, size: 'max' }), async (transactions) => {
       const { store, advance } = open();
       for (const { statements, isAborted } of transactions) {
         for (const one of statements) if ('advance' in one) advance(one.advance);
@@ -187,6 +190,10 @@ it('predefined folds equal a loop over all rows and batches', async () => {
               else if ('removeOrder' in one) tx.orders.delete(one.removeOrder);
               else if ('putCustomer' in one) tx.customers.put(one.putCustomer);
               else if ('removeCustomer' in one) tx.customers.delete([one.removeCustomer]);
+              else if ('reprice' in one)
+                void (tx.orders.has(one.reprice) && tx.orders.update(one.reprice, { cents: one.cents }));
+              else if ('move' in one)
+                void (tx.customers.has([one.move]) && tx.customers.update([one.move], { city: one.city }));
               else tx.emit('Paid', { cents: one.pay });
             }
             if (isAborted) throw new RangeError('abort');
