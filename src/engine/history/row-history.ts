@@ -59,7 +59,7 @@ export function* historyOf(
     from <= range.to && retained.archive
       ? yield* retained.archive.batchesOfRow(table.name, key, range, pacer)
       : undefined;
-  const batches = retained.reader(pacer, indexed?.reader);
+  const batches = retained.reader(pacer, indexed?.reader, { tables: [table.name], events: [], key });
   const older: AnyRowChange[] = [];
   for (const offset of indexed?.offsets ?? offsetsIn(range)) {
     const batch = yield* batches.at(offset);

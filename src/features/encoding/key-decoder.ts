@@ -1,13 +1,12 @@
-import { avroKeyReader, avroSkipper } from '../../codecs/bytes/avro-skipper.js';
-import type { AvroType, ComplexType, KeyReader, Skipper } from '../../codecs/bytes/avro-skipper.js';
 import { ByteReader, readBranch } from '../../codecs/bytes/byte-reader.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { TableReader } from '../../codecs/evolution/schema-readers.js';
 import type { RowReader } from '../../codecs/schema/byte-codec.js';
-import type { StoreSchema, TableSchema } from '../../codecs/schema/store-schema.js';
+import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import type { AnyBatch, AnyChange } from '../../log/batch.js';
 import type { WrittenSchema } from '../../log/byte-log.js';
 import { changeOf, NO_EVENTS, readBatchHead, withContent, type BatchDecoder } from '../../log/format/batch-coder.js';
+import { rowKeyCoders, type RowKeyCoder } from '../../log/format/key-readers.js';
 import type { DecodedChange } from '../../log/format/primary-key-migration.js';
 import { isCounter } from '../../log/system-catalog/timers.js';
 
@@ -24,10 +23,8 @@ export interface ChangeSink {
   addDeletion(table: string, key: Row): void;
 }
 
-interface TablePlan {
+interface TablePlan extends RowKeyCoder {
   readonly name: string;
-  readonly skip: Skipper;
-  readonly readKey: KeyReader;
   readonly read: RowReader;
   /** For the buffer of the last change. Consecutive entries mostly share one. */
   rows?: EncodedRows;
@@ -43,10 +40,9 @@ export class KeyDecoder {
   #memory: ArrayBufferLike | undefined;
   #buffer = new ByteReader(new Uint8Array(0));
 
-  constructor(whole: BatchDecoder, schema: WrittenSchema, { tables }: StoreSchema) {
-    const types = rowTypesOf(schema);
+  constructor(whole: BatchDecoder, schema: WrittenSchema, written: StoreSchema) {
     this.#whole = whole;
-    this.#tables = tables.map((table, i) => planTable(table, types[i], whole.readers.tables[i]!));
+    this.#tables = rowKeyCoders(schema, written).map((coder, i) => planTable(coder, whole.readers.tables[i]!));
   }
 
   /**
@@ -113,33 +109,7 @@ export class KeyDecoder {
   }
 }
 
-/** The Avro type of each table's rows, in a schema that has the fields of `BatchEncoder`. */
-function rowTypesOf({ avro, notes }: WrittenSchema): readonly (ComplexType | undefined)[] {
-  if (notes['memoir.codec'] !== 'avro') return [];
-  try {
-    const changes = (JSON.parse(avro) as ComplexType).fields!.find(({ name }) => name === 'changes')!;
-    return ((changes.type as ComplexType).items as ComplexType[]).map((change) => {
-      // The first field of a change is a union of null and a record, whose only field is the row.
-      const wrapper = (change.fields![0]!.type as AvroType[])[1] as ComplexType;
-      return wrapper.fields![0]!.type as ComplexType;
-    });
-  } catch {
-    // A custom log may not keep the Avro schema, which `BatchDecoder` does not need.
-    return [];
-  }
-}
-
-function planTable(
-  { row, primaryKey }: TableSchema,
-  type: ComplexType | undefined,
-  { table: name, read, isMigrated }: TableReader,
-): TablePlan | undefined {
-  if (name === undefined || isMigrated || row.kind !== 'record' || type?.fields?.length !== row.fields.length)
-    return undefined;
-  const keyFields = row.fields.map((field) =>
-    primaryKey.includes(field.name) ? { name: field.name, kind: field.shape.kind } : undefined,
-  );
-  const skip = avroSkipper(type);
-  const readKey = avroKeyReader(type, keyFields);
-  return skip && readKey && { name, skip, readKey, read };
+function planTable(coder: RowKeyCoder | undefined, { table, read, isMigrated }: TableReader): TablePlan | undefined {
+  if (coder === undefined || table === undefined || isMigrated) return undefined;
+  return { name: table, skip: coder.skip, readKey: coder.readKey, read };
 }

@@ -3,6 +3,7 @@
 import { avroSkipper, type AvroType, type ComplexType, type Skipper } from '../../codecs/bytes/avro-skipper.js';
 import { ByteReader, readBranch } from '../../codecs/bytes/byte-reader.js';
 import type { TableReader } from '../../codecs/evolution/schema-readers.js';
+import type { Key } from '../../codecs/keys/key.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
 import { NO_META, type AnyBatch, type AnyChange, type AnyEvent } from '../batch.js';
 import type { WrittenSchema } from '../byte-log.js';
@@ -17,7 +18,9 @@ import {
   type BatchDecoder,
   type BatchHead,
 } from './batch-coder.js';
+import { rowKeyCoders, type RowKeyCoder } from './key-readers.js';
 import { rekeyChanges, type DecodedChange } from './primary-key-migration.js';
+import { schemaInNotes } from './schema-notes.js';
 
 /** The codecs whose bytes are known to match the Avro schema that they declare. */
 const SKIPPABLE_CODECS: readonly unknown[] = ['avro', 'json'];
@@ -29,12 +32,15 @@ interface Skippers {
   readonly events: readonly (Skipper | undefined)[];
 }
 
+type KeyCoders = ReturnType<typeof rowKeyCoders>;
+
 /** Decodes the batches of one schema, for any selection. It does not report the rows of unknown tables. */
 export class SelectiveDecoder {
   readonly #whole: BatchDecoder;
   readonly #schema: WrittenSchema;
   readonly #readers = new WeakMap<BatchSelection, SelectionReader>();
   #skippers: Skippers | undefined;
+  #keyCoders: KeyCoders | undefined;
 
   constructor(whole: BatchDecoder, schema: WrittenSchema) {
     this.#whole = whole;
@@ -50,7 +56,14 @@ export class SelectiveDecoder {
   readerFor(selection: BatchSelection): SelectionReader | undefined {
     const skippers = (this.#skippers ??= skippersOf(this.#schema));
     if (skippers === NO_SKIPPERS) return undefined;
-    return getOrInsert(this.#readers, selection, () => new SelectionReader(this.#whole, skippers, selection));
+    const create = () => new SelectionReader(this.#whole, skippers, selection, this.#keyCodersFor(selection));
+    return getOrInsert(this.#readers, selection, create);
+  }
+
+  /** Only strings and numbers equal their stored form. */
+  #keyCodersFor({ key }: BatchSelection): KeyCoders {
+    if (key?.every((part) => typeof part === 'string' || typeof part === 'number') !== true) return [];
+    return (this.#keyCoders ??= rowKeyCoders(this.#schema, schemaInNotes(this.#schema.notes)));
   }
 }
 
@@ -85,6 +98,8 @@ interface TablePlan {
   /** Set if the old row of an update may not be needed. */
   readonly skipBefore?: Skipper | undefined;
   readonly needsUpdate?: UpdateFilter | undefined;
+  /** Set if only the row with the selected key is needed. */
+  readonly keyCoder?: RowKeyCoder | undefined;
 }
 
 /** Reads batches for one selection. A table or event type that has no skipper is decoded. */
@@ -95,13 +110,17 @@ class SelectionReader {
   readonly #eventSkippers: Skippers['events'];
   readonly #mayChangeKeys: boolean;
   readonly #needsMeta: boolean;
+  readonly #key: Key | undefined;
   /** Counts the changes and events of the current batch that were skipped. */
   #skipped = 0;
 
-  constructor(whole: BatchDecoder, skippers: Skippers, selection: BatchSelection) {
+  constructor(whole: BatchDecoder, skippers: Skippers, selection: BatchSelection, keyCoders: KeyCoders) {
     const { tables, events = [] } = whole.readers;
     this.#whole = whole;
-    this.#tables = tables.map((reading, i) => planTable(reading, skippers.changes[i], skippers.rows[i], selection));
+    this.#key = selection.key;
+    this.#tables = tables.map((reading, i) =>
+      planTable(reading, skippers.changes[i], skippers.rows[i], keyCoders[i], selection),
+    );
     this.#eventSkippers = events.map(({ type }, i) =>
       selection.events.includes(type!) ? undefined : skippers.events[i],
     );
@@ -178,6 +197,7 @@ class SelectionReader {
         const branch = readBranch(from, this.#tables.length);
         const plan = this.#tables[branch]!;
         if (plan.skip !== undefined) this.#skip(from, plan.skip);
+        else if (plan.keyCoder !== undefined && skipOtherRow(from, plan.keyCoder, this.#key!)) this.#skipped++;
         else if (!readWithoutBefore(from, plan, decoded)) this.#whole.readChange(from, decoded, offset, branch);
       }
     }
@@ -197,12 +217,14 @@ function planTable(
   reading: TableReader,
   skipChange: Skipper | undefined,
   skipRow: Skipper | undefined,
+  keyCoder: RowKeyCoder | undefined,
   { tables, withoutBefore, updateFilters }: BatchSelection,
 ): TablePlan {
   const { table, isMigrated } = reading;
   if (table === undefined || tables?.includes(table) === false) return { reading, skip: skipChange };
   // A migration can give the two rows of an update different keys.
   if (isMigrated) return { reading };
+  if (keyCoder !== undefined) return { reading, keyCoder };
   if (withoutBefore?.includes(table) === true) return { reading, skipBefore: skipRow };
   const needsUpdate = updateFilters?.get(table);
   return needsUpdate === undefined ? { reading } : { reading, skipBefore: skipRow, needsUpdate };
@@ -222,6 +244,21 @@ function skipProgramSequences(from: ByteReader): boolean {
     }
   }
   return true;
+}
+
+/** Skips a change whose row cannot have this key. For any other change, returns false and does not move. */
+function skipOtherRow(from: ByteReader, { readKey, skip }: RowKeyCoder, key: Key): boolean {
+  const { at } = from;
+  const isInsert = readBranch(from, 2) === 0;
+  const stored = isInsert && readBranch(from, 2) === 0 ? {} : readKey(from);
+  // Compare the values without their names and order, since the stored schema may have others.
+  for (const field in stored) {
+    if (key.includes(stored[field] as string | number)) continue;
+    if (!isInsert && readBranch(from, 2) === 1) skip(from);
+    return true;
+  }
+  from.at = at;
+  return false;
 }
 
 /** Adds or drops an update whose old row is not needed. For any other change, returns false and does not move. */

@@ -1,3 +1,4 @@
+import type { Key } from '../../codecs/keys/key.js';
 import type { AnyChange } from '../batch.js';
 
 /** Decides by its key whether an update is needed. It gets the new row also as `before`, and must not keep it. */
@@ -14,6 +15,8 @@ export interface BatchSelection {
   /** The tables whose changes are needed. Default: all. */
   readonly tables?: readonly string[] | undefined;
   readonly events: readonly string[];
+  /** Set if only the row with this primary key is needed. */
+  readonly key?: Key | undefined;
   /** Selected tables in whose updates `before` is not needed. It may then be the same row as `after`. */
   readonly withoutBefore?: readonly string[] | undefined;
   /** For selected tables of which only a few rows are needed. */
