@@ -7,7 +7,7 @@ const CHUNK_SIZE = 1 << CHUNK_BITS;
  */
 export class ChunkedArray<A> {
   // Created like the other chunks, so that V8 has one class for all.
-  readonly #chunks: (A | undefined)[][] = [blankArray(1)];
+  #chunks: (A | undefined)[][] = [blankArray(1)];
   #length = 0;
 
   /** One more than the highest index ever set. */
@@ -48,6 +48,11 @@ export class ChunkedArray<A> {
       into[i + 3] = fourth;
     }
     for (; i < count; i++) into[i] = this.at(indexes[i]!);
+  }
+
+  copyFrom(other: ChunkedArray<A>): void {
+    this.#chunks = other.#chunks.map((chunk) => chunk.slice());
+    this.#length = other.#length;
   }
 
   *entries(): Generator<readonly [i: number, value: A | undefined]> {

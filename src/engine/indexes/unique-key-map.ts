@@ -79,6 +79,18 @@ export class UniqueKeyMap {
   remove(hash: number, ref: number): void {
     let at = hash & this.#mask;
     while (this.#pairs[2 * at + 1] !== ref + 1) at = (at + 1) & this.#mask;
+    this.#removeAt(at, ref);
+  }
+
+  /** Removes the entries that `isKept` refuses. */
+  retain(isKept: (ref: number) => boolean): void {
+    for (let at = 0; at <= this.#mask; at++) {
+      const ref = this.#pairs[2 * at + 1]! - 1;
+      if (ref >= 0 && !isKept(ref)) this.#removeAt(at, ref);
+    }
+  }
+
+  #removeAt(at: number, ref: number): void {
     const last = this.#pairs[2 * ((at + 1) & this.#mask) + 1] === 0;
     this.#pairs[2 * at + 1] = last ? 0 : -1;
     if (last) this.#used--;
@@ -99,6 +111,15 @@ export class UniqueKeyMap {
     this.#pairs[2 * at + 1] = ref + 1;
     this.#size++;
     return mayBeDuplicate;
+  }
+
+  /** Replaces all entries with those of a map for the same keys, without hashing them again. */
+  copyFrom(other: UniqueKeyMap): void {
+    this.#pairs = other.#pairs.slice();
+    this.#mask = other.#mask;
+    this.#used = other.#used;
+    this.#size = other.#size;
+    this.#lastStrings.copyFrom(other.#lastStrings);
   }
 
   /** Prefetches the place of a hash. The result is meaningless. */

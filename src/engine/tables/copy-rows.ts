@@ -1,4 +1,5 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
+import { equalPlain } from '../../codecs/values/equality.js';
 import type { TableState } from './table-state.js';
 import type { Engine } from './engine.js';
 
@@ -17,15 +18,44 @@ export function* copyRowsInSteps(from: Engine['tables'], version: number, engine
     const source = from.get(name);
     // A table that was added later had no rows.
     if (source === undefined) continue;
-    for (let slot = 0; slot < source.rows.length; slot++) {
-      if (slot % COPIED_ROWS === 0) yield;
-      const row = source.rowAt(slot, version);
-      if (row === undefined) continue;
-      table.prepare(row);
-      engine.load(table, table.ensureSlot(table.keyOf(row), -1), row);
+    const keepsSlots = canKeepSlots(source, version, table);
+    if (keepsSlots) table.copySlots(source);
+    // Slots that are added between steps have no row at the version.
+    const { length } = source.rows;
+    for (let first = 0; first < length; first += COPIED_ROWS) {
+      yield;
+      copySlotRange({ source, version, engine, table, keepsSlots }, first, Math.min(length, first + COPIED_ROWS));
     }
+    if (table.slotByKey.size > table.rowCountAt(Infinity))
+      table.slotByKey.retain((slot) => table.rows.at(slot) !== undefined);
   }
   engine.endTransaction();
+}
+
+/** A copy that keeps the slots hashes no key again. It would waste memory if most slots are empty. */
+function canKeepSlots(source: TableState, version: number, table: TableState): boolean {
+  const isDense = 2 * source.rowCountAt(version) > source.rows.length;
+  return isDense && equalPlain(source.definition.primaryKey, table.definition.primaryKey);
+}
+
+interface TableCopy {
+  readonly source: TableState;
+  readonly version: number;
+  readonly engine: Engine;
+  readonly table: TableState;
+  readonly keepsSlots: boolean;
+}
+
+function copySlotRange({ source, version, engine, table, keepsSlots }: TableCopy, from: number, to: number): void {
+  for (let i = from; i < to; i++) {
+    // The highest slot comes first, so that the indexes allocate their memory once.
+    const slot = keepsSlots ? table.rows.length - 1 - i : i;
+    const row = source.rowAt(slot, version);
+    if (row !== undefined) {
+      table.prepare(row);
+      engine.load(table, keepsSlots ? slot : table.ensureSlot(table.keyOf(row), -1), row);
+    } else if (keepsSlots) table.freeSlot(slot);
+  }
 }
 
 /** Replaces all rows of a table, one per step, in an engine whose earlier versions nobody reads. */
