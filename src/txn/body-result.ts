@@ -22,7 +22,7 @@ export function checkStep(facade: object, subject: string, result: unknown): unk
 
 function check(facade: object, subject: string, result: unknown, errorOf: typeof stepError): unknown {
   const found = findUnfinished(result);
-  const error = found && errorOf(PublicTransaction.openOf(facade as PublicTransaction), subject, found);
+  const error = found && errorOf(PublicTransaction.openOf(facade as PublicTransaction, 'indirect'), subject, found);
   if (error !== undefined) throw error;
   return result;
 }

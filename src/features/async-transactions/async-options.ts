@@ -2,7 +2,7 @@ import { copyGraph } from '../../codecs/values/copy-graph.js';
 import type { Abort } from '../../platform/async/abort.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import { givenTime } from '../../txn/transaction-clock.js';
-import type { AnyTransactOptions } from '../../txn/transaction-runner.js';
+import { NO_OPTIONS, type AnyTransactOptions } from '../../txn/transaction-runner.js';
 
 /** The options of `transactAsync`, with defaults. */
 export interface AsyncOptions {
@@ -40,7 +40,7 @@ export function resolveOptions(given: unknown, pinnedBytesDefault: number): Asyn
   if (wait === Infinity) throw invalid('retry.firstMs', 'be finite', wait);
   return {
     // The options are copied, because they are used again after the body has waited.
-    commit: copyGraph(commit),
+    commit: Reflect.ownKeys(commit).length === 0 ? NO_OPTIONS : copyGraph(commit),
     at: givenTime(commit.at),
     retry: { times: numberFrom0('retry.times', times, 10), firstMs: wait },
     signal: signal as Abort | undefined,

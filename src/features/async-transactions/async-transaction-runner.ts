@@ -9,7 +9,7 @@ import type { Position } from '../../log/position.js';
 import type { ErasuresSince } from '../../log/erasure/erasures.js';
 import type { StoreWriter } from '../../core/store-writer.js';
 import type { HeadConfirmation } from '../../txn/commit/log-sharing.js';
-import type { BatchLabels } from '../../txn/transaction-runner.js';
+import { NO_OPTIONS, type AnyTransactOptions, type BatchLabels } from '../../txn/transaction-runner.js';
 import type { OpenTransaction, PublicTransaction } from '../../txn/transaction.js';
 import type { PastStateParts } from '../past-states/past-states-feature.js';
 import { SlicedRead } from '../past-states/sliced-read.js';
@@ -32,6 +32,8 @@ interface Call {
   readonly options: AsyncOptions;
   /** The number of batches that `nextId` has appended. */
   taken: number;
+  /** False if the body must not run again because of a backlog of expired rows. */
+  mayLeaveBacklog: boolean;
   /** The erasures since the call began. The call's `meta` must not reintroduce the erased values. */
   readonly erased: ErasuresSince;
   readonly scanned: Map<string, ScannedStream>;
@@ -79,6 +81,7 @@ export class AsyncTransactionRunner {
       body,
       options,
       taken: 0,
+      mayLeaveBacklog: options.retry.times > 0 && options.commit.expect === undefined,
       erased,
       scanned: new Map(),
       confirmation: this.#writer.beginCall?.(),
@@ -93,10 +96,14 @@ export class AsyncTransactionRunner {
     }
   }
 
-  /** Runs the body again after reading old events for it. That is no conflict, and does not count as a retry. */
+  /** Runs the body again after reading old events or deleting expired rows for it. That does not count as a retry. */
   async #attemptWithOldEvents(call: Call): Promise<Outcome> {
     for (;;) {
       const outcome = await settled(this.#attempt(call));
+      if (outcome.conflict?.needsExpiry === true) {
+        call.mayLeaveBacklog = false;
+        continue;
+      }
       const name = outcome.conflict?.missingStream;
       if (name === undefined) return outcome;
       const { signal } = call.options;
@@ -118,24 +125,24 @@ export class AsyncTransactionRunner {
     if (signal?.aborted === true) throw abortedError(signal);
     // Validate `at` first, so that an invalid time does not expire any rows.
     if (commit.at !== undefined) transactions.prepare({ ...commit, expect: undefined });
-    this.#deleteExpired(call);
+    const backlogged = this.#deleteExpired(call);
     let labels: BatchLabels & { readonly isRepeated: boolean };
     try {
-      labels = transactions.prepare({ ...commit, expect: afterOwnBatches(commit.expect, call.taken) });
+      labels = transactions.prepare(commitOptions(call));
     } catch (error) {
       if (commit.expect === undefined || confirmation === undefined || confirmation.isDone) throw error;
       await confirmation.request();
       if (confirmation.failure !== undefined) throw error;
       return this.#attempt(call);
     }
-    return labels.isRepeated ? this.#repeated(labels) : this.#runBody(call, labels);
+    return labels.isRepeated ? this.#repeated(labels) : this.#runBody(call, labels, backlogged);
   }
 
   #repeated({ id }: BatchLabels): Outcome {
     return { committed: this.#writer.transactOnce(() => undefined, { id }) };
   }
 
-  async #runBody(call: Call, labels: BatchLabels): Promise<Outcome> {
+  async #runBody(call: Call, labels: BatchLabels, backlogged: ReadonlySet<string> | undefined): Promise<Outcome> {
     const { committer, classes } = this.#parts;
     const tx = new OpenAsyncTransaction({
       parts: this.#parts,
@@ -143,6 +150,7 @@ export class AsyncTransactionRunner {
       meta: labels.meta,
       at: call.options.at,
       scanned: call.scanned,
+      backlogged,
       takeId: (...given) => this.#takeId(call, ...given),
     });
     const received = call.confirmation?.isDone === false ? this.#receivedBatches() : undefined;
@@ -167,16 +175,16 @@ export class AsyncTransactionRunner {
 
   async #commit(call: Call, tx: OpenAsyncTransaction, labels: BatchLabels, result: unknown): Promise<Outcome> {
     const { committer, expirer } = this.#parts;
-    const { commit } = call.options;
     const check = tx.check();
-    const slice = new TimeSlice(platform, { ms: CHECK_SLICE_MS });
+    let slice: TimeSlice | undefined;
     let conflict: ReadConflict | undefined;
     while (tx.failure === undefined && conflict === undefined && !check.isDone) {
+      slice ??= new TimeSlice(platform, { ms: CHECK_SLICE_MS });
       conflict = check.step();
       if (slice.isDue()) await slice.pause();
     }
     // From here to the commit there is no `await`, so that no other transaction can run.
-    this.#deleteExpired(call);
+    this.#deleteExpired(call, tx);
     if (tx.failure !== undefined) throw tx.failure;
     conflict ??= this.#finishCheck(tx, check);
     if (conflict !== undefined) return { conflict };
@@ -187,8 +195,7 @@ export class AsyncTransactionRunner {
       tx.repeat(target);
       return result;
     };
-    const meta = call.erased().reduce((left, one) => one.meta(left), labels.meta);
-    const last = { ...commit, id: labels.id, meta, expect: afterOwnBatches(commit.expect, call.taken) };
+    const last = commitOptions(call, labels);
     const { head } = committer;
     const committed = expirer.pauseDuring(() => this.#writer.transactOnce(repeat, last));
     const { confirmation } = call;
@@ -230,9 +237,17 @@ export class AsyncTransactionRunner {
     return log.head - committer.counts.batches;
   }
 
-  #deleteExpired({ options }: Call): void {
+  /** Deletes the due rows, except a backlog that does not concern the body so far. Returns the tables it concerns. */
+  #deleteExpired({ options, mayLeaveBacklog }: Call, tx?: OpenAsyncTransaction): ReadonlySet<string> | undefined {
     const { transactions, expirer } = this.#parts;
-    transactions.clock.datedAt(options.at, () => expirer.deleteDue());
+    if (!expirer.isActive) return undefined;
+    let left: ReadonlySet<string> | undefined;
+    const mayLeave = (tables: ReadonlySet<string> | undefined): boolean => {
+      left = tables !== undefined && mayLeaveBacklog && tx?.hasUsedAny(tables) !== true ? tables : undefined;
+      return left !== undefined;
+    };
+    transactions.clock.datedAt(options.at, () => expirer.deleteDue(0, Infinity, mayLeave));
+    return left;
   }
 
   /** Commits a sequence's next number in a separate batch, so that it cannot be issued again after a crash. */
@@ -249,6 +264,15 @@ export class AsyncTransactionRunner {
     call.taken++;
     return id;
   }
+}
+
+/** @param labels the result of `prepare`, if it has been called */
+function commitOptions({ options: { commit }, taken, erased }: Call, labels?: BatchLabels): AnyTransactOptions {
+  if (commit === NO_OPTIONS) return commit;
+  const options = { ...commit, expect: afterOwnBatches(commit.expect, taken) };
+  return labels
+    ? { ...options, id: labels.id, meta: erased().reduce((left, one) => one.meta(left), labels.meta) }
+    : options;
 }
 
 function dependsOnState({ options: { commit } }: Call, tx: OpenAsyncTransaction): boolean {

@@ -72,8 +72,9 @@ export class OpenTransactions implements Listener {
   #remove(entry: Entry, limit: number): void {
     const entries = this.#byLimit.get(limit);
     entries?.delete(entry);
-    if (entries?.oldest === undefined) this.#byLimit.delete(limit);
-    if (this.#byLimit.size > 0) return;
+    // The last heap stays, for the next transaction.
+    if (entries?.oldest === undefined && this.#byLimit.size > 1) this.#byLimit.delete(limit);
+    for (const { oldest } of this.#byLimit.values()) if (oldest !== undefined) return;
     this.#stopListening?.();
     this.#stopListening = undefined;
   }

@@ -1,5 +1,4 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
-import type { TableDefinition } from '../../codecs/definitions/table.js';
 import type { Key } from '../../codecs/keys/key.js';
 import type { Engine } from '../../engine/tables/engine.js';
 import type { TableState } from '../../engine/tables/table-state.js';
@@ -8,6 +7,7 @@ import type { BodyWrites } from '../../txn/transaction-hooks.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import type { References } from '../references/references.js';
 import { HiddenRanges } from './hidden-ranges.js';
+import type { PrivateEngine } from './private-engine.js';
 
 /** The effect of a statement: a row to store, or the keys of those to delete. */
 export type Write =
@@ -61,17 +61,18 @@ export class OwnWrites implements BodyWrites {
   /** For each changed table, the index in `list` of the first write that changed it. */
   readonly #firstChanges = new Map<string, number>();
   readonly hidden = new HiddenRanges();
+  readonly engine: Engine;
+  readonly #private: PrivateEngine;
 
-  /**
-   * @param tx a transaction on an engine without tables: each is added when it is needed
-   * @param definitions the tables of the store
-   */
+  /** @param tx a transaction on the private engine */
   constructor(
-    readonly engine: Engine,
+    own: PrivateEngine,
     readonly tx: OpenTransaction,
     readonly references: References | undefined,
-    readonly definitions: ReadonlyMap<string, TableDefinition>,
-  ) {}
+  ) {
+    this.#private = own;
+    this.engine = own.engine;
+  }
 
   hasEmitted(type: string): boolean {
     return this.tx.hasEmitted(type);
@@ -99,8 +100,7 @@ export class OwnWrites implements BodyWrites {
   table(name: string): OwnTable {
     let own = this.#tables.get(name);
     if (own === undefined) {
-      this.engine.addTable(name, this.definitions.get(name)!);
-      own = new OwnTable(this, this.engine.tables.get(name)!, this.tx.writer(name));
+      own = new OwnTable(this, this.#private.table(name), this.tx.writer(name));
       this.#tables.set(name, own);
     }
     return own;
@@ -143,7 +143,7 @@ export class OwnWrites implements BodyWrites {
 
   end(): void {
     this.tx.end();
-    this.engine.endTransaction();
+    this.#private.end();
   }
 
   #forgetSince({ savepoint, loads, writes }: Mark): void {

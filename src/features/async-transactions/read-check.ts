@@ -27,7 +27,9 @@ const REVERTED: ReadConflict = { what: 'a batch that was not in the log yet was 
 
 /** The indexes of all tables. */
 export function indexesOf(engine: Engine): readonly TableIndex[] {
-  return [...engine.tables.values()].flatMap(({ indexes }) => indexes);
+  const all: TableIndex[] = [];
+  for (const { indexes } of engine.tables.values()) for (const index of indexes) all.push(index);
+  return all;
 }
 
 /** Compares what a transaction has read with the batches since. */

@@ -128,7 +128,7 @@ function runById(tx: Tx, call: IdCall, run: () => unknown): CallResult {
 
 /** The transaction may be from another copy of memoir. */
 function rulesVersionOf(tx: object): number {
-  return (tx.constructor as typeof PublicTransaction).openOf(tx as PublicTransaction).rulesVersion;
+  return (tx.constructor as typeof PublicTransaction).openOf(tx as PublicTransaction, 'indirect').rulesVersion;
 }
 
 function outcomeOf({ refusal }: Call | PlainCall, run: () => unknown): CallResult {

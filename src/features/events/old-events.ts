@@ -44,7 +44,7 @@ class LoadedStreams implements OldEvents {
 
   provide(tx: object, missing: Set<string>): void {
     this.#dropIfOutdated();
-    eventsOf(PublicTransaction.openOf(tx as PublicTransaction)).scanOf = (name) => ({
+    eventsOf(PublicTransaction.openOf(tx as PublicTransaction, 'indirect')).scanOf = (name) => ({
       found: this.#streams.get(name),
       onMissing: () => void missing.add(name),
     });

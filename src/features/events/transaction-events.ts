@@ -140,10 +140,10 @@ export function forgottenBy(tx: OpenTransaction): readonly string[] {
 /** The `tx` that a body gets in a store with events. `Emitter` is the public type of these methods. */
 export class EmittingTransaction extends PublicTransaction {
   emit(type: unknown, data: unknown, options?: { readonly stream?: unknown }): AnyEvent {
-    return eventsOf(PublicTransaction.openOf(this)).emitted.emit(type, data, options);
+    return eventsOf(PublicTransaction.openOf(this, 'indirect')).emitted.emit(type, data, options);
   }
 
   stream(name: unknown): TransactionStream {
-    return eventsOf(PublicTransaction.openOf(this)).stream(name);
+    return eventsOf(PublicTransaction.openOf(this, 'indirect')).stream(name);
   }
 }

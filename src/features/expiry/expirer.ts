@@ -3,9 +3,10 @@ import type { TableDefinition } from '../../codecs/definitions/table.js';
 import { compareStrings } from '../../codecs/keys/key.js';
 import { isStackFull } from '../../platform/runtime/stack-guard.js';
 import type { Engine } from '../../engine/tables/engine.js';
-import type { Committer } from '../../txn/commit/committer.js';
+import { LateWrites } from '../../txn/late-writes.js';
 import { NO_OPTIONS, type AnyBody, type TransactionRunner } from '../../txn/transaction-runner.js';
 import { deleteRows } from '../../txn/writes/write-row.js';
+import { findBacklog, ROWS_MAX, type Backlog, type BacklogParts } from './backlog.js';
 import { ExpiringTable } from './expiring-table.js';
 import type { TableState } from '../../engine/tables/table-state.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
@@ -13,22 +14,22 @@ import { ExpiryClock, type ExpiryClockParts } from './expiry-clock.js';
 import { expiryIndexName } from './expiry-index.js';
 import { stuckRowError, StuckRowGuard, type StuckRow } from './stuck-rows.js';
 
-export interface ExpirerParts extends ExpiryClockParts {
-  readonly engine: Engine;
+export interface ExpirerParts extends ExpiryClockParts, BacklogParts {
   readonly transactions: TransactionRunner;
-  readonly committer: Committer;
   /** With `transactions`, no timer runs: only the next transaction deletes expired rows, as of its own time. */
   readonly expiry: 'timer' | 'transactions';
 }
-
-/** The most expired rows that a transaction deletes in its own batch. Any excess is deleted in earlier batches. */
-const ROWS_MAX = 1024;
 
 /** A batch that only deletes expired rows ends at `ROWS_MAX` changes, or at this size in bytes. */
 const BYTES_MAX = 2 ** 20;
 
 /** The body of a transaction that only deletes expired rows. */
 const NO_BODY: AnyBody = () => undefined;
+
+/** Decides whether a backlog stays. It gets the affected tables, or undefined if there is no backlog that can stay. */
+type MayLeave = (affected: ReadonlySet<string> | undefined) => boolean;
+
+const LEAVE_ANY: MayLeave = (affected) => affected !== undefined;
 
 /** Deletes rows that have expired, within transactions. */
 export class Expirer {
@@ -43,6 +44,10 @@ export class Expirer {
   /** The rows that the last attempt could not delete. */
   #stuck: StuckRow[] = [];
   #isPaused = false;
+  /** The tables of the portion that `deleteDue` is making. */
+  #portionTables: readonly ExpiringTable[] = [];
+  /** The time of the last backlog that a body needed deleted. That is undone if the body commits nothing. */
+  #neededAt: number | undefined;
 
   constructor(parts: ExpirerParts) {
     this.#parts = parts;
@@ -67,20 +72,21 @@ export class Expirer {
     if (!this.isActive) return;
     const { hooks } = this.#parts.transactions;
     // If the transaction has `expect`, delete all expired rows first, so that the expectation cannot see them.
-    hooks.set('beforeTransaction', 'expiry', (body, hasExpectations) =>
-      body === NO_BODY ? undefined : this.deleteDue(hasExpectations ? 0 : this.#rowsMax),
-    );
-    hooks.set('beforeBody', 'expiry', (tx, body) => this.expire(tx, body === NO_BODY));
+    hooks.set('beforeTransaction', 'expiry', (body, hasExpectations) => {
+      if (body === NO_BODY) return undefined;
+      return hasExpectations ? this.deleteDue() : this.deleteDue(this.#rowsMax, Infinity, LEAVE_ANY);
+    });
+    hooks.set('beforeBody', 'expiry', (tx, body) => this.expire(tx, body === NO_BODY ? 'portion' : 'exceptBacklog'));
   }
 
   /**
-   * Deletes expired rows in separate batches, until at most `left` remain.
+   * Deletes expired rows in separate batches, until at most `left` remain, apart from a backlog that may stay.
    *
    * @param left how many expired rows may remain
    * @param batches the most batches to make
    * @returns the time as of which the rows were expired; undefined if no rows can expire
    */
-  deleteDue(left = 0, batches = Infinity): number | undefined {
+  deleteDue(left = 0, batches = Infinity, mayLeave?: MayLeave): number | undefined {
     if (!this.isActive || this.#isPaused) return undefined;
     const { transactions, committer } = this.#parts;
     // After a restore, or at an earlier time, these rows may not be due. Then no transaction runs to reset the list.
@@ -88,7 +94,16 @@ export class Expirer {
     for (let made = 0; ; made++) {
       const at = transactions.now();
       // `lastAt` can be later than `at`: `now()` reports a clock jump to `onError`, which may commit a transaction.
-      if (made === batches || !this.#hasMore(left, at)) return Math.max(at, committer.lastAt);
+      if (made === batches) return Math.max(at, committer.lastAt);
+      let tables = this.#tables;
+      let hasMore = this.#hasMore(tables, left, at);
+      const backlog = hasMore && mayLeave !== undefined ? this.#backlogAt(this.timeFor(at)) : undefined;
+      if (mayLeave?.(backlog?.affected) === true) {
+        tables = backlog!.others;
+        hasMore = this.#hasMore(tables, left, at);
+      }
+      if (!hasMore) return Math.max(at, committer.lastAt);
+      this.#portionTables = tables;
       const { appended } = transactions.run(NO_BODY, NO_OPTIONS) as { readonly appended?: false };
       // The remaining expired rows cannot be deleted.
       if (appended === false) return at;
@@ -124,11 +139,20 @@ export class Expirer {
   }
 
   /** True if more than `rows` rows are expired for a transaction with the time `at`. */
-  #hasMore(rows: number, at: number): boolean {
+  #hasMore(tables: readonly ExpiringTable[], rows: number, at: number): boolean {
     if (this.next() > at || rows === Infinity) return false;
-    const { engine } = this.#parts;
-    const time = this.timeFor(at);
-    return this.#tables.reduce((sum, table) => sum + table.count(engine.tables, time), 0) > rows;
+    return this.#countDue(tables, this.timeFor(at)) > rows;
+  }
+
+  #countDue(tables: readonly ExpiringTable[], time: number): number {
+    return tables.reduce((sum, table) => sum + table.count(this.#parts.engine.tables, time), 0);
+  }
+
+  #backlogAt(time: number): Backlog | undefined {
+    if (this.#parts.expiry !== 'timer') return undefined;
+    // Delete a backlog that was needed for good, or each body that only reads would delete it again.
+    if (this.#neededAt !== undefined && this.#countDue(this.#tables, this.#neededAt) > ROWS_MAX) return undefined;
+    return findBacklog(this.#parts, this.#tables, time);
   }
 
   /** Lets rows expire by the present time, after the clock has jumped to it. */
@@ -139,18 +163,36 @@ export class Expirer {
   /**
    * Deletes the rows that are due at the time of a transaction. They do not count against its limits.
    *
-   * @param isPortion true to stop when there are enough changes for a batch
+   * @param extent `portion` stops when there are enough changes for a batch
    */
-  expire(tx: OpenTransaction, isPortion = false): void {
+  expire(tx: OpenTransaction, extent: 'all' | 'portion' | 'exceptBacklog' = 'all'): void {
     const { engine } = this.#parts;
     // The cached result of `next` is valid as long as the transaction has written nothing.
     if (this.#isPaused) return;
     if (this.#stuck.length > 0) this.#stuck = [];
     if (engine.savepoint === 0 && this.next() > tx.at) return;
     const time = this.timeFor(tx.at);
-    const { bytes, changes } = tx;
+    const isPortion = extent === 'portion';
+    const backlog = extent === 'exceptBacklog' ? this.#backlogAt(time) : undefined;
+    const bytes = this.#deleteRows(
+      tx,
+      isPortion ? this.#portionTables : (backlog?.others ?? this.#tables),
+      time,
+      isPortion,
+    );
+    tx.housekeeping = { writes: isPortion ? 0 : engine.savepoint, bytes };
+    if (backlog === undefined) return;
+    tx.lateWrites = new LateWrites(tx, backlog, () => {
+      this.#neededAt = time;
+      return this.#deleteRows(tx, backlog.tables, time, false);
+    });
+  }
+
+  /** Returns the size of the changes, in bytes. */
+  #deleteRows(tx: OpenTransaction, tables: readonly ExpiringTable[], time: number, isPortion: boolean): number {
+    const { engine, bytes, changes } = tx;
     const deleted = { bytes: 0, changes: 0 };
-    for (const expiring of this.#tables) {
+    for (const expiring of tables) {
       const table = engine.tables.get(expiring.name)!;
       for (const slot of dueSlots(expiring, table, engine.tables, time)) {
         if (isPortion && (deleted.changes >= ROWS_MAX || deleted.bytes >= BYTES_MAX)) break;
@@ -163,8 +205,8 @@ export class Expirer {
     }
     tx.bytes = bytes;
     tx.changes = changes;
-    tx.housekeeping = { writes: isPortion ? 0 : engine.savepoint, bytes: deleted.bytes };
     tx.readSet = this.guard(tx.version);
+    return deleted.bytes;
   }
 
   /** A read set that refuses to read the expired rows which could not be deleted; undefined if there are none. */

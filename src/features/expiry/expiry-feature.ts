@@ -2,13 +2,17 @@ import { invalidDefinition as invalid, show } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import type { StoreParts } from '../../core/store-parts.js';
 import { limitOrDefault } from '../../core/store-settings.js';
+import type { ProjectionParts } from '../../projections/projections-feature.js';
 import { Expirer, type ExpirerParts } from './expirer.js';
 import type { StoreWriter } from '../../core/store-writer.js';
 import { Alarm } from './alarm.js';
 
 export type ExpirySettings = Pick<ExpirerParts, 'expiry' | 'clockJumpMax'>;
 
-type Needed = StoreParts & { readonly settings: ExpirySettings };
+type Needed = StoreParts &
+  Partial<Pick<ProjectionParts, 'projector'>> & {
+    readonly settings: ExpirySettings & Pick<ExpirerParts, 'references' | 'limits'>;
+  };
 export type ExpiryParts = Needed & { readonly expirer: Expirer };
 
 /** @throws `DefinitionInvalid` */
@@ -21,7 +25,9 @@ export function expirySettings({ expiry = 'timer', clockJumpMax }: Partial<Expir
 /** Deletes the rows that have expired before each transaction. */
 export function addExpiry(parts: Needed): Pick<ExpiryParts, 'expirer'> {
   const { settings, engine, transactions, committer, whenWritable } = parts;
-  const expirer = new Expirer({ ...settings, engine, transactions, committer, steadyClock: platform.steadyClock });
+  const projections = () => parts.projector?.definitions ?? [];
+  const { steadyClock } = platform;
+  const expirer = new Expirer({ ...settings, engine, transactions, committer, projections, steadyClock });
   whenWritable.push(() => expirer.enforce(settings.definitions));
   return { expirer };
 }

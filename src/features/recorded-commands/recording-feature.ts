@@ -12,6 +12,6 @@ export function addRecording({ transactions }: StoreParts): void {
 
 /** Identifies the transaction that a body got. It may have ended, and may be from another copy of memoir. */
 export function runOf(tx: object): CommandRun {
-  const { offset, at, id } = (tx.constructor as typeof PublicTransaction).openOf(tx as PublicTransaction);
+  const { offset, at, id } = (tx.constructor as typeof PublicTransaction).openOf(tx as PublicTransaction, 'indirect');
   return { offset, at, id };
 }

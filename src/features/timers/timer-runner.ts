@@ -189,7 +189,7 @@ export class TimerRunner implements DueWork {
     const body = (tx: PublicTransaction): Outcome => {
       // Batches that delete expired rows can come before the body, and their subscribers can change timers.
       if (timerQueue.due(time, 1)[0] !== row) return { kind: 'none' };
-      fireTimer(PublicTransaction.openOf(tx), row, nextTimeOf(row, time, settings.repeats), settings);
+      fireTimer(PublicTransaction.openOf(tx, 'indirect'), row, nextTimeOf(row, time, settings.repeats), settings);
       runCommand?.(tx);
       return { kind: 'fired' };
     };

@@ -118,7 +118,7 @@ export class TimerWriter implements TimerStatements {
 /** The `tx` that a body gets in a store with all features. */
 export class SchedulingTransaction extends EmittingTransaction implements HasTimerStatements {
   get [TIMER_STATEMENTS](): TimerStatements {
-    const tx = PublicTransaction.openOf(this);
+    const tx = PublicTransaction.openOf(this, 'indirect');
     return timerWriterOf(tx, storeDefinitions.get(tx.engine)!);
   }
 }

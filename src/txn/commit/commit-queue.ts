@@ -117,8 +117,7 @@ export class CommitQueue implements Committer {
   }
 
   get version(): number {
-    const { log, retention } = this.#parts;
-    return this.#pending.at(-1)?.version ?? retention.versions.at(log.head);
+    return this.#pending.at(-1)?.version ?? this.#parts.retention.versions.at(this.#parts.log.head);
   }
 
   get pendingBytes(): number {
@@ -150,8 +149,12 @@ export class CommitQueue implements Committer {
     this.#size.check();
   }
 
+  get bodyBytesMax(): number {
+    return this.#parts.appender.caps.bodyBytesMax;
+  }
+
   sizeError(batch: AnyBatch): MemoirError | undefined {
-    return encodingError(batch, this.#parts.written(batch), this.#parts.appender.caps.bodyBytesMax);
+    return encodingError(batch, this.#parts.written(batch), this.bodyBytesMax);
   }
 
   prepare(batch: AnyBatch): void {
@@ -176,9 +179,9 @@ export class CommitQueue implements Committer {
     return this.#pending.length > 0 || this.#exclusive !== undefined;
   }
 
-  commit(batch: AnyBatch, version: number, bytes: number): void {
+  commit(batch: AnyBatch, version: number, bytes: number, expiredBytes = 0): void {
     const { body, format, isAppended } = this.#prepared!;
-    const pending = { batch, version, bytes, body, format };
+    const pending = { batch, version, bytes, expiredBytes, body, format };
     this.#pending.push(pending);
     this.#size.add(pending);
     if (isAppended) detached(() => this.#appended([...this.#pending]));

@@ -37,6 +37,8 @@ export interface Committer {
   readonly counts: CommitCounts;
   /** Encoded bytes that are not in the log yet. */
   readonly pendingBytes: number;
+  /** The size of the largest encoded batch that the log accepts. Undefined if there is no limit. */
+  readonly bodyBytesMax?: number;
   /** A batch that is pending or in the log; undefined if there is none at this offset. */
   find(offset: number): AnyBatch | undefined;
   /** The id of the next batch if the caller gives none; undefined if it needs none. */
@@ -50,8 +52,9 @@ export interface Committer {
    *
    * @param version the engine's version after the transaction
    * @param bytes the approximate size of its rows and events
+   * @param expiredBytes the part of `bytes` that is the deletion of expired rows
    */
-  commit(batch: AnyBatch, version: number, bytes: number): void;
+  commit(batch: AnyBatch, version: number, bytes: number, expiredBytes?: number): void;
   /** Resolves when the batches committed so far are visible. @param own true if the last of them is the caller's */
   waitForPending(own: boolean): Promise<void>;
 }

@@ -8,6 +8,8 @@ export interface PendingBatch {
   readonly version: number;
   /** The approximate size of its rows and events. */
   readonly bytes: number;
+  /** The part of `bytes` that is the deletion of expired rows. */
+  readonly expiredBytes?: number;
   readonly body: Uint8Array;
   readonly format: BatchFormat;
 }

@@ -7,10 +7,15 @@ const DEFAULT_BYTES_MAX = 2 ** 26;
 /** The memory of a waiting call beside its rows: the batch, its promises and its encoded form, in bytes. */
 const CALL_BYTES = 1500;
 
-/** Limits the total size of pending batches. A small batch takes far more memory than its encoded size. */
+/**
+ * Limits the total size of pending batches. A small batch takes far more memory than its encoded size. The deletion of
+ * expired rows does not count: no caller can hold it back, and it is no larger than the rows that the store had.
+ */
 export class PendingSize {
   /** The total size of the encoded batches. */
   bytes = 0;
+  /** The part of `bytes` that counts against the limit. */
+  #counted = 0;
   #memory = 0;
   readonly #bytesMax: number | undefined;
 
@@ -19,9 +24,10 @@ export class PendingSize {
     this.#bytesMax = bytesMax;
   }
 
-  add({ body, bytes }: PendingBatch, sign = 1): void {
+  add({ body, bytes, expiredBytes = 0 }: PendingBatch, sign = 1): void {
     this.bytes += sign * body.length;
-    this.#memory += sign * (CALL_BYTES + bytes);
+    this.#counted += sign * (expiredBytes === 0 ? body.length : Math.ceil(body.length * (1 - expiredBytes / bytes)));
+    this.#memory += sign * (CALL_BYTES + bytes - expiredBytes);
   }
 
   remove(batches: readonly PendingBatch[]): void {
@@ -31,7 +37,7 @@ export class PendingSize {
   /** @throws `PendingFull` */
   check(): void {
     const limit = this.#bytesMax ?? DEFAULT_BYTES_MAX;
-    if (this.bytes > limit) throw pendingFullError(this.bytes, limit, `pendingBytesMax is ${limit}`);
+    if (this.#counted > limit) throw pendingFullError(this.#counted, limit, `pendingBytesMax is ${limit}`);
     if (this.#bytesMax === undefined && isTooMuchForHeap(this.#memory))
       throw pendingFullError(this.#memory, Math.floor(HEAP_SHARE * heap.limit), 'the heap is nearly full');
   }

@@ -335,10 +335,11 @@ describe('many rows that expire at once', () => {
       for (let i = 0; i < count; i++) tx.locks.insert({ name: `x${i}`, owner: 'ada', until: 5 });
     });
 
-  it('are deleted 1,024 to a batch, and the rest in the batch of the next transaction', () => {
+  it('are deleted 1,024 to a batch once a body has needed that, and the rest in the batch of the next one', () => {
     const { store, clock } = open({ isTimed: true });
     insertMany(store, 3000);
     clock.now = 5;
+    expect(store.transact((tx) => tx.locks.size).result).toBe(2);
     const { result, changes } = store.transact((tx) => {
       tx.notes.insert({ id: 'n1' });
       return tx.locks.size;

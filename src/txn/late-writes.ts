@@ -1,0 +1,54 @@
+import type { OpenTransaction } from './transaction.js';
+
+export interface LateTables {
+  /** The tables that the writes can change. */
+  readonly changed: ReadonlySet<string>;
+  /** The tables that the body must not use before the writes. They include the changed ones. */
+  readonly affected: ReadonlySet<string>;
+}
+
+/** Housekeeping that is done only if the body uses a table that it affects, and then just before that use. */
+export class LateWrites {
+  readonly #tx: OpenTransaction;
+  readonly #tables: LateTables;
+  readonly #write: () => number;
+  readonly #earlier: NonNullable<OpenTransaction['housekeeping']>;
+  /** The savepoint after the writes; undefined until they are made. */
+  #end: number | undefined;
+
+  /** @param write makes the writes, and returns their size in bytes */
+  constructor(tx: OpenTransaction, tables: LateTables, write: () => number) {
+    this.#tx = tx;
+    this.#tables = tables;
+    this.#write = write;
+    this.#earlier = tx.housekeeping!;
+  }
+
+  /** @param table undefined if any table may be used */
+  beforeUse(table?: string): void {
+    if (this.#end === undefined && (table === undefined || this.#tables.affected.has(table))) this.#run();
+  }
+
+  /** A statement that fails also undoes the writes that its callback has caused. The body may still have the table. */
+  afterRollback(savepoint: number): void {
+    if (this.#end !== undefined && savepoint < this.#end) this.#run();
+  }
+
+  /** The savepoint from which the writes to a table are those of the body; undefined if these writes do not matter. */
+  endFor(table: string): number | undefined {
+    return this.#tables.changed.has(table) ? this.#end : undefined;
+  }
+
+  #run(): void {
+    const tx = this.#tx;
+    const { engine, constraintChecks } = tx;
+    const { writes, bytes } = this.#earlier;
+    const isFirst = engine.savepoint === writes;
+    this.#end = engine.savepoint;
+    tx.constraintChecks = 'statements';
+    const written = this.#write();
+    tx.constraintChecks = constraintChecks;
+    this.#end = engine.savepoint;
+    tx.housekeeping = { writes: isFirst ? this.#end : writes, bytes: bytes + written };
+  }
+}
