@@ -21,7 +21,7 @@ export interface BacklogParts {
   readonly limits: unknown;
 }
 
-/** More expired rows than a transaction deletes in passing. They are left to the timer while no body needs them gone. */
+/** More expired rows than a transaction deletes in passing. The timer deletes them, unless a body needs that first. */
 export interface Backlog {
   /** The tables that have these rows. */
   readonly tables: readonly ExpiringTable[];

@@ -1,6 +1,6 @@
 /**
  * Strategy: two tables get a backlog of expired rows, at different times. Random transactions, which may throw or be
- * asynchronous, run on a store that can leave a backlog to its timer, and on one that deletes all rows before each body.
+ * asynchronous, run on a store that can leave a backlog to its timer, and on one that deletes them before each body.
  *
  * Invariants: each statement has the same outcome in both, and they end with the same rows.
  */

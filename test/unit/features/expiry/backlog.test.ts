@@ -194,7 +194,7 @@ describe('a backlog in a store with a log', () => {
 
   it.each([
     ['fits into a batch', undefined],
-    ['is too large for a batch', 50_000],
+    ['is too large for a batch', 80_000],
   ])('that %s does not count against `pendingBytesMax`', async (_, bodyBytesMax) => {
     const { store, order } = await open(bodyBytesMax);
     await Promise.all([store.transact((tx) => tx.sessions.insert(session(0, 'new', 99))), order(1), order(2)]);
