@@ -1,4 +1,8 @@
-import type { OpenTransaction } from './transaction.js';
+import type { WriteContext } from './writes/write-context.js';
+
+interface LateContext extends WriteContext {
+  housekeeping: { readonly writes: number; readonly bytes: number } | undefined;
+}
 
 export interface LateTables {
   /** The tables that the writes can change. */
@@ -9,15 +13,15 @@ export interface LateTables {
 
 /** Housekeeping that is done only if the body uses a table that it affects, and then just before that use. */
 export class LateWrites {
-  readonly #tx: OpenTransaction;
+  readonly #tx: LateContext;
   readonly #tables: LateTables;
   readonly #write: () => number;
-  readonly #earlier: NonNullable<OpenTransaction['housekeeping']>;
+  readonly #earlier: NonNullable<LateContext['housekeeping']>;
   /** The savepoint after the writes; undefined until they are made. */
   #end: number | undefined;
 
   /** @param write makes the writes, and returns their size in bytes */
-  constructor(tx: OpenTransaction, tables: LateTables, write: () => number) {
+  constructor(tx: LateContext, tables: LateTables, write: () => number) {
     this.#tx = tx;
     this.#tables = tables;
     this.#write = write;

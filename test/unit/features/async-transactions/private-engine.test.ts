@@ -55,7 +55,8 @@ it('the private table follows an index that is added or dropped', async () => {
     store.transactAsync((tx) => {
       tx.users.insert({ id, name: `${id}` });
       try {
-        return tx.users.insert({ id: -id, name: `${id}` }) && tx.users.delete(-id);
+        tx.users.insert({ id: -id, name: `${id}` });
+        return tx.users.delete(-id);
       } catch {
         return false;
       }
@@ -63,6 +64,6 @@ it('the private table follows an index that is added or dropped', async () => {
   expect((await insertTwins(1)).result).toBe(true);
   await store.addIndex('users', 'byName', { on: ['name'], unique: true });
   expect((await insertTwins(2)).result).toBe(false);
-  await store.dropIndex('users', 'byName' as never);
+  store.dropIndex('users', 'byName' as never);
   expect((await insertTwins(3)).result).toBe(true);
 });

@@ -86,12 +86,12 @@ describe('a backlog of expired rows', () => {
     'refers to an expired row': (tx) => errorOf(() => tx.carts.insert({ id: 1, session: ROWS - 1 })).code,
     'deletes a row that expired ones refer to': (tx) => tx.users.delete(1),
     'reads it in a statement that fails': (tx) => {
-      let table = undefined as Tx['sessions'] | undefined;
+      let kept = undefined as Tx['sessions'] | undefined;
       const change = () => {
-        table = tx.sessions;
+        kept = tx.sessions;
         return { id: 0, user: 7 };
       };
-      return [errorOf(() => tx.orders.update(0, change)).code, table!.size];
+      return [errorOf(() => tx.orders.update(0, change)).code, kept!.size];
     },
   };
   describe.each(Object.entries(bodies))('is not seen by a body that %s', (_, use) => {
