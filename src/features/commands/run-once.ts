@@ -131,7 +131,7 @@ function runById(tx: Tx, call: IdCall, run: () => unknown): CallResult {
 
 /** The transaction may be from another copy of memoir. */
 function openOf(tx: object): OpenTransaction {
-  return (tx.constructor as typeof PublicTransaction).openOf(tx as PublicTransaction);
+  return (tx.constructor as typeof PublicTransaction).openOf(tx as PublicTransaction, 'indirect');
 }
 
 function outcomeOf(tx: object, { refusal, hidden }: Call | PlainCall, run: () => unknown): CallResult {

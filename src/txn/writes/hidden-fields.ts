@@ -13,13 +13,14 @@ import type { WriteContext } from './write-context.js';
  * @throws `HiddenFieldRemoved`
  */
 export function refuseRemovedFields(
-  { engine, hidden }: WriteContext,
+  { engine, hidden, lateWrites }: WriteContext,
   table: TableState,
   slot: number,
   given: Row,
 ): void {
   if (slot < 0) return;
-  const { fields, since } = hidden!;
+  const { fields } = hidden!;
+  const since = Math.max(hidden!.since, lateWrites?.endFor(table.name) ?? 0);
   const replaced = table.rows.at(slot) ?? engine.rowBeforeWrite(table, slot, since);
   if (replaced === undefined) return;
   for (const [name, path] of fields) {
