@@ -118,6 +118,18 @@ it('refuses to reset a hidden field to its default, unless the row has expired',
   expect(store.now().offers.get('o1')?.cost).toBe(0);
 });
 
+it('replaces a row that has expired with very many others', async () => {
+  let now = 0;
+  await using store = createStore({ ...definitions, clock: () => now });
+  const { run } = await setUp(store);
+  store.transact((tx) => {
+    for (let i = 0; i < 2000; i++) tx.offers.insert({ id: `o${i}`, cost: COST, until: 10_000 });
+  });
+  now = 20_000;
+  await run('offer', 'o1');
+  expect(store.now().offers.get('o1')?.cost).toBe(0);
+});
+
 it('undoes a command that has added a hidden field', async () => {
   const { handler, run, rows } = await setUp(createStore(definitions));
   await run('clear', 't1');
