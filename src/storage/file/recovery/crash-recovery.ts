@@ -209,9 +209,12 @@ async function rewriteTail(
     const tail = recoverTornWrite(rest, segment, host.digest);
     // Not a torn write: more than one append is damaged.
     if (tail === undefined) throw error;
-    await target.truncate(segment.size);
-    // Without this sync, another power cut could mix the new block with the old one, which would look like damage.
-    await target.sync();
+    // If only the first read was faulty, the block is complete and may be acknowledged. Then it must not be cut off.
+    if (!equalBytes(tail.block, rest.subarray(0, tail.block.length))) {
+      await target.truncate(segment.size);
+      // Without this sync, another power cut could mix the new block with the old one, which would look like damage.
+      await target.sync();
+    }
     await writeAll(target, tail.block, segment.size);
     if (tail.block.length > 0) segment.extend(segment.size + tail.block.length, tail.last);
   }

@@ -24,6 +24,26 @@ describe('the recovery of a folder', () => {
     await expect(host.plan(own).open()).rejects.toMatchObject({ code: 'Damaged', file: SECOND_SEGMENT });
   });
 
+  it('keeps an acknowledged batch if a read of it is faulty, and the recovery then crashes', async () => {
+    const host = new SimulatedHost();
+    const written = new SimulatedDisk();
+    const log = await host.plan(written, { segmentBytes: 9000 }).open();
+    await log.append(bodiesAfter(0, 1, 'a'.repeat(6000)), schemaOf('a'));
+    const recover = async (disk: SimulatedDisk) => {
+      host.kill();
+      return (await host.fireTimersUntil(host.plan(disk).open())).head;
+    };
+    const whole = written.copy();
+    await recover(whole);
+    const faulty = whole.calls.findLastIndex((call) => call.startsWith('read log-'));
+    for (let later = 1; later < 10; later++) {
+      const disk = written.copy();
+      disk.faults = (call) => (call === faulty ? 'flip' : call === faulty + later ? 'crash' : undefined);
+      await recover(disk).catch(() => undefined);
+      expect(await recover(disk.afterCrash({ names: 0, bytes: 0 }))).toBe(1);
+    }
+  });
+
   it('continues from a snapshot that is one batch ahead of the log, and warns', async () => {
     const host = new SimulatedHost();
     const disk = new SimulatedDisk();
