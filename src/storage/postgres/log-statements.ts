@@ -1,7 +1,7 @@
 import { MemoirError } from '../../platform/errors.js';
 import type { BlockRange, BlockTransaction, ExpectedBlock, Slice } from '../blocks/block-store.js';
 import type { Query } from './postgres-client.js';
-import { LOCK_MS, type LogTables } from './postgres-tables.js';
+import { LOCK_MS, SYNC_COMMIT, type LogTables } from './postgres-tables.js';
 import { DATABASE_OID, timelineOf } from './postgres-timeline.js';
 
 /** Where a log is, and how its appends are announced. */
@@ -33,6 +33,11 @@ const COLUMNS = {
 /** An always-true SQL condition that sets `lock_timeout` for the rest of the transaction as a side effect. */
 export function lockTimeout(ms: number): string {
   return `set_config('lock_timeout', '${ms}', true) is not null`;
+}
+
+/** An always-true SQL condition that sets up the transaction of a single writing statement. */
+export function writeSettings(lockMs: number): string {
+  return `${SYNC_COMMIT} and (select ${lockTimeout(lockMs)})`;
 }
 
 /** The SQL of a log. Bytes are read as base64, which does not depend on `bytea_output` and is shorter than hex. */
@@ -81,7 +86,7 @@ export class LogStatements implements BlockTransaction {
     const rows = await this.#query(
       `with added as (
         insert into ${blocks} (log, index, block) select $1::text, $2::bigint, $3::bytea
-        where ${lockTimeout(this.#lockMs)} and ${isNext}
+        where ${writeSettings(this.#lockMs)} and ${isNext}
         on conflict do nothing returning 1)
       select pg_notify($4, $5), ${lockTimeout(LOCK_MS)} from added`,
       [name, index, block, channel, sender, ...expected],
@@ -193,7 +198,7 @@ export class LogStatements implements BlockTransaction {
   async put(name: string, value: Uint8Array): Promise<void> {
     await this.#query(
       `insert into ${this.#place.values} (log, name, value) select $1::text, $2::text, $3::bytea
-        where ${lockTimeout(this.#lockMs)}
+        where ${writeSettings(this.#lockMs)}
         on conflict (log, name) do update set value = excluded.value`,
       [this.#place.name, name, value],
     );
@@ -203,9 +208,9 @@ export class LogStatements implements BlockTransaction {
   async putIf(name: string, value: Uint8Array, expected: Uint8Array | undefined): Promise<boolean> {
     const { values, name: log } = this.#place;
     const insert = `insert into ${values} (log, name, value) select $1::text, $2::text, $3::bytea
-      where ${lockTimeout(this.#lockMs)} on conflict do nothing returning 1`;
+      where ${writeSettings(this.#lockMs)} on conflict do nothing returning 1`;
     const update = `update ${values} set value = $3
-      where ${lockTimeout(this.#lockMs)} and log = $1 and name = $2 and value = $4 returning 1`;
+      where ${writeSettings(this.#lockMs)} and log = $1 and name = $2 and value = $4 returning 1`;
     if (expected === undefined) return (await this.#query(insert, [log, name, value])).length > 0;
     return (await this.#query(update, [log, name, value, expected])).length > 0;
   }
@@ -223,7 +228,7 @@ export class LogStatements implements BlockTransaction {
   }
 
   async delete(name: string): Promise<void> {
-    const text = `delete from ${this.#place.values} where ${lockTimeout(this.#lockMs)} and log = $1 and name = $2`;
+    const text = `delete from ${this.#place.values} where ${writeSettings(this.#lockMs)} and log = $1 and name = $2`;
     await this.#query(text, [this.#place.name, name]);
   }
 }

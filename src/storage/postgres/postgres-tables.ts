@@ -21,6 +21,14 @@ const IDLE_MS = 5000;
  */
 export const LOCK_MS = 2000;
 
+/**
+ * An always-true SQL condition that every writing transaction evaluates. It raises `synchronous_commit` from `off` to
+ * `on` until the transaction ends, and keeps any other value. The value at the commit counts (`synchronous_commit` in
+ * "Write Ahead Log" of the manual), so this needs no statement of its own, and leaves nothing in the session.
+ */
+export const SYNC_COMMIT = `(select set_config('synchronous_commit',
+  coalesce(nullif(current_setting('synchronous_commit'), 'off'), 'on'), true) is not null)`;
+
 /** Hashes a list of names to 16 hexadecimal digits. */
 export function digestOf(...names: readonly string[]): string {
   return createHash('sha256').update(JSON.stringify(names)).digest('hex').slice(0, 16);
@@ -31,7 +39,7 @@ export async function beginExclusive(query: Query, digest: string): Promise<void
   await query(`begin isolation level read committed;
     set local idle_in_transaction_session_timeout = ${IDLE_MS};
     set local lock_timeout = ${LOCK_MS};
-    select pg_advisory_xact_lock(${BigInt(`0x${digest}`) >> 1n})`);
+    select pg_advisory_xact_lock(${BigInt(`0x${digest}`) >> 1n}), ${SYNC_COMMIT}`);
 }
 
 export function tablesIn(schema: string): LogTables {
@@ -84,7 +92,7 @@ export async function readDurability(client: PostgresClient): Promise<LogCaps['d
     `select current_setting('fsync'), current_setting('synchronous_commit'),
       current_setting('synchronous_standby_names')`,
   )) as [[string, string, string]];
-  if (commit === 'off') return 'memory';
   if (fsync === 'off') return 'os';
-  return standbys.trim() !== '' && ['on', 'remote_apply'].includes(commit) ? 'quorum' : 'fsync';
+  // `SYNC_COMMIT` turns `off` into `on`.
+  return standbys.trim() !== '' && ['off', 'on', 'remote_apply'].includes(commit) ? 'quorum' : 'fsync';
 }

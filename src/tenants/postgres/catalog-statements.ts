@@ -11,9 +11,12 @@
 //   the name of its log to that of the new one. One transaction writes both, and one statement removes both.
 // - A time of null means never: `least` ignores null ("Conditional Expressions" in PostgreSQL's manual).
 
+import { SYNC_COMMIT } from '../../storage/postgres/postgres-tables.js';
 import type { CatalogTables } from './catalog-tables.js';
 
 const NAMED = 's.fleet = $1 and s.name = $2';
+/** Selects the store in a statement that writes. */
+const WRITTEN = `${SYNC_COMMIT} and ${NAMED}`;
 const STORE_OF_LEFT = `substr(name, ${leftPrefix(0).length + 1})`;
 
 /** Unless a statement says otherwise, $1 is the fleet, and $2 the name of a store. */
@@ -28,14 +31,15 @@ export function catalogStatements(tables: CatalogTables) {
       guests = array_remove(case when owner is null then ${liveGuests} else guests end, $3)
         || case when owner <> $3 then array[$3] end
     from (select wake_at as wake_at_before from ${stores} s where ${NAMED} for update) as before
-    where ${NAMED} and not is_deleted and ${condition}
+    where ${WRITTEN} and not is_deleted and ${condition}
       and exists (select from ${processes} where id = $3 for key share)
     returning log, owner = $3, wake_at_before`;
   return {
     find: `select is_deleted, owner, address, expires < clock_timestamp(), log
       from ${stores} s left join ${processes} p on p.id = owner where ${NAMED}`,
     list: `select name from ${stores} where fleet = $1 and name > $2 and not is_deleted order by name limit 1000`,
-    create: `insert into ${stores} (fleet, name, log) values ($1, $2, $3) on conflict do nothing returning 1`,
+    create: `insert into ${stores} (fleet, name, log) select $1, $2, $3 where ${SYNC_COMMIT}
+      on conflict do nothing returning 1`,
     /** $4 is an existing owner under which this process agrees to be a guest. */
     claim: claim('(owner is null or owner in ($3, $4))'),
     claimDue: claim(`${isClosed} and wake_at <= $4`),
@@ -44,18 +48,18 @@ export function catalogStatements(tables: CatalogTables) {
         wake_at = case when owner = $3 and guests = '{}' then least($4, guest_wake_at) else least($4, wake_at) end,
         guest_wake_at = case when owner <> $3 then least($4, guest_wake_at) end,
         owner = nullif(owner, $3), guests = array_remove(guests, $3)
-      where ${NAMED} and log = $5 returning 1`,
+      where ${WRITTEN} and log = $5 returning 1`,
     /** $3 is the lease, $4 the wake-up time. */
     resign: `update ${stores} s set owner = null, guests = array_append(guests, $3), wake_at = $4
-      where ${NAMED} and owner = $3`,
+      where ${WRITTEN} and owner = $3`,
     /** $3 is the result of `leftPrefix`. */
-    leave: `insert into ${tables.values} (log, name, value) values ($1 || '/left', $3 || $2, '')
-      on conflict do nothing`,
+    leave: `insert into ${tables.values} (log, name, value) select $1 || '/left', $3 || $2, ''
+      where ${SYNC_COMMIT} on conflict do nothing`,
     /**
      * Makes the stores that older releases left due; an open store, once it closes. $2 is the result of `leftPrefix`.
      */
     takeLeft: `with taken as (
-        delete from ${tables.values} where log = $1 || '/left' and name = any (array(
+        delete from ${tables.values} where ${SYNC_COMMIT} and log = $1 || '/left' and name = any (array(
           select name from ${tables.values} where log = $1 || '/left' and name < $2 limit 500 for update skip locked))
         returning ${STORE_OF_LEFT} as name)
       update ${stores} set wake_at = 0, guest_wake_at = 0 where fleet = $1 and name in (select name from taken)`,
@@ -67,7 +71,7 @@ export function catalogStatements(tables: CatalogTables) {
 function deletionStatements({ stores, blocks, values }: CatalogTables, isClosed: string) {
   const replacements = `$1 || '/replacements'`;
   return {
-    markDeleted: `update ${stores} s set is_deleted = true where ${NAMED} and log = $3`,
+    markDeleted: `update ${stores} s set is_deleted = true where ${WRITTEN} and log = $3`,
     /** $3 is the new log. */
     markReplaced: `with marked as (
         update ${stores} s set is_deleted = true where ${NAMED} and not is_deleted returning log)
@@ -82,8 +86,8 @@ function deletionStatements({ stores, blocks, values }: CatalogTables, isClosed:
       replaced as (
         update ${stores} s
         set log = convert_from(value, 'UTF8'), is_deleted = false, wake_at = 0, guests = '{}', guest_wake_at = null
-        from replacement where ${NAMED} and log = $3)
-      delete from ${stores} s where ${NAMED} and log = $3 and not exists (select from replacement)`,
+        from replacement where ${WRITTEN} and log = $3)
+      delete from ${stores} s where ${WRITTEN} and log = $3 and not exists (select from replacement)`,
     /** $1 is the log. A portion at a time, so that a large log does not exceed the time limit of a statement. */
     deleteRows: [deleteSome(blocks, 'index', 1000), deleteSome(values, 'name', 100)],
   };
@@ -95,8 +99,8 @@ export function leftPrefix(release: number): string {
 }
 
 function deleteSome(table: string, key: string, limit: number): string {
-  return `delete from ${table}
-    where log = $1 and ${key} = any (array(select ${key} from ${table} where log = $1 order by 1 limit ${limit}))`;
+  return `delete from ${table} where ${SYNC_COMMIT}
+    and log = $1 and ${key} = any (array(select ${key} from ${table} where log = $1 order by 1 limit ${limit}))`;
 }
 
 /** Part of the renewal of the lease $1. $5 to $9 are the fleet, `time`, `limit`, `guestIn` and a `leftPrefix`. */

@@ -1,3 +1,4 @@
+import { SYNC_COMMIT } from '../../storage/postgres/postgres-tables.js';
 import type { ReleaseRecords } from '../catalog.js';
 import type { LeaseParts } from './process-lease.js';
 
@@ -7,7 +8,8 @@ export function postgresReleases({ client, tables, fleet }: LeaseParts): Release
   // Compare by length and text: PostgreSQL could apply a numeric cast to other logs' names, which are not numbers.
   const select = `select name, convert_from(value, 'UTF8') from ${tables.values}
     where log = $1 and (length(name), name) >= (length($2::text), $2::text)`;
-  const insert = `insert into ${tables.values} (log, name, value) values ($1, $2, $3) on conflict do nothing`;
+  const insert = `insert into ${tables.values} (log, name, value) select $1, $2, $3 where ${SYNC_COMMIT}
+    on conflict do nothing`;
   return {
     async load(from) {
       const rows = await client.query(select, [log, String(from)]);

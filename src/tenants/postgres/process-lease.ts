@@ -7,6 +7,7 @@
 // - It also ends with a restart of the server, which may have been a failover that lost claims.
 
 import type { PostgresCall, PostgresClient, Query, Row } from '../../storage/postgres/postgres-client.js';
+import { SYNC_COMMIT } from '../../storage/postgres/postgres-tables.js';
 import { platform } from '../../platform/platform.js';
 import type { CatalogTables } from './catalog-tables.js';
 
@@ -22,7 +23,7 @@ export interface LeaseParts {
 function renewal({ processes }: CatalogTables): string {
   return `with renewed as (
     update ${processes} set expires = clock_timestamp() + $2 * interval '1 ms', address = $3, has_room = $4
-    where id = $1 and server_start = pg_postmaster_start_time() returning 1)`;
+    where ${SYNC_COMMIT} and id = $1 and server_start = pg_postmaster_start_time() returning 1)`;
 }
 
 export class ProcessLease {
@@ -88,14 +89,16 @@ export class ProcessLease {
   async endExpired(): Promise<void> {
     const { client, tables, fleet, takeoverMs } = this.#parts;
     if (platform.elapsed() - this.#validFrom < takeoverMs) return;
-    const text = `delete from ${tables.processes} where fleet = $1 and id <> $2 and expires < clock_timestamp()`;
+    const text = `delete from ${tables.processes}
+      where ${SYNC_COMMIT} and fleet = $1 and id <> $2 and expires < clock_timestamp()`;
     await client.query(text, [fleet, this.#id]);
   }
 
   async end(): Promise<void> {
     const { client, tables } = this.#parts;
     this.#isAbandoned = true;
-    if (this.#id !== '') await client.query(`delete from ${tables.processes} where id = $1`, [this.#id]);
+    if (this.#id !== '')
+      await client.query(`delete from ${tables.processes} where ${SYNC_COMMIT} and id = $1`, [this.#id]);
   }
 
   async #restore(): Promise<void> {
@@ -107,8 +110,8 @@ export class ProcessLease {
     const sentAt = platform.elapsed();
     await client.query(
       `insert into ${tables.processes} (id, fleet, address, has_room, expires, server_start)
-      values ($1, $2, $3, $4, clock_timestamp() + $5 * interval '1 ms', pg_postmaster_start_time())
-      on conflict do nothing`,
+      select $1, $2, $3, $4, clock_timestamp() + $5 * interval '1 ms', pg_postmaster_start_time()
+      where ${SYNC_COMMIT} on conflict do nothing`,
       [id, fleet, this.address, this.hasRoom, takeoverMs],
     );
     this.#extend(sentAt);

@@ -1,6 +1,6 @@
 // Rows are found by subqueries, which are lookups by the primary key. A join could be planned as a scan.
 import type { ExpectedBlock } from '../../blocks/block-store.js';
-import { lockTimeout, type LogPlace } from '../log-statements.js';
+import { lockTimeout, writeSettings, type LogPlace } from '../log-statements.js';
 import { timelineOf } from '../postgres-timeline.js';
 import { LOCK_MS, type LogTables } from '../postgres-tables.js';
 import { byteaArray, unnest } from './array-parameters.js';
@@ -46,7 +46,7 @@ export function groupAppends({ blocks }: LogTables): GroupStatement<AppendReques
       insert into ${blocks} (log, index, block) select log, index, block
       from unnest($1::text[], $2::bigint[], $3::bytea[], $4::bytea[], $5::text[])
         a (log, index, block, prefix, timeline)
-      where (select ${lockTimeout(INSERT_LOCK_MS)}) and (timeline is null or timeline = (select ${timelineOf('$6')}))
+      where ${writeSettings(INSERT_LOCK_MS)} and (timeline is null or timeline = (select ${timelineOf('$6')}))
         and (select true from ${blocks} where log = a.log and index = a.index) is null
         and prefix = (select substring(block for length(prefix)) from ${blocks}
           where log = a.log and index = a.index - 1 for update skip locked)
@@ -86,7 +86,7 @@ export function groupPuts({ values }: LogTables): GroupStatement<PutRequest, tru
   const text = `with given as (
       select *, coalesce((select true ${present} for update skip locked), (select false ${present}), true) as is_free
       from ${unnest('$1::text[]', '$2::text[]', '$3::bytea[]')} with ordinality p (log, name, value, place)
-      where (select ${lockTimeout(INSERT_LOCK_MS)})),
+      where ${writeSettings(INSERT_LOCK_MS)}),
     stored as (
       insert into ${values} (log, name, value) select log, name, value from given where is_free
       order by log collate "C", name collate "C" on conflict (log, name) do update set value = excluded.value)

@@ -11,9 +11,13 @@ const AS_TEXT = { getTypeParser: () => String };
 /** The time limit of statements doubles when one exceeds it, up to this factor: a large table takes long. */
 const TIMEOUT_FACTOR_MAX = 64;
 
-/** Sets transaction-local timeouts, so that PostgreSQL frees the lock of a process that hangs or is cut off. */
-const SET_LIMITS =
-  "select set_config('statement_timeout', $1, true), set_config('idle_in_transaction_session_timeout', $1, true)";
+/**
+ * Sets transaction-local timeouts, so that PostgreSQL frees the lock of a process that hangs or is cut off. Also raises
+ * `synchronous_commit` from `off`, so that a crash does not bring back what an erasure has removed.
+ */
+const SET_LIMITS = `
+  select set_config('statement_timeout', $1, true), set_config('idle_in_transaction_session_timeout', $1, true),
+    set_config('synchronous_commit', coalesce(nullif(current_setting('synchronous_commit'), 'off'), 'on'), true)`;
 
 const INSPECT = `
   select a.attname::text as name, format_type(a.atttypid, a.atttypmod) as type,

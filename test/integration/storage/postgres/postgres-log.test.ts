@@ -263,8 +263,8 @@ describe('with a standby', () => {
     for (const [name, value] of [
       ['synchronous_standby_names', 'standby'],
       ['synchronous_commit', 'local'],
-      ['fsync', 'off'],
       ['synchronous_commit', 'off'],
+      ['fsync', 'off'],
     ] as const) {
       await server.set(name, value);
       found.push(await durability());
@@ -272,7 +272,7 @@ describe('with a standby', () => {
     await server.set('fsync', 'on');
     await server.set('synchronous_commit', 'on');
     await server.set('synchronous_standby_names', '');
-    expect(found).toEqual(['fsync', 'quorum', 'fsync', 'os', 'memory']);
+    expect(found).toEqual(['fsync', 'quorum', 'fsync', 'quorum', 'os']);
   });
 
   it('does not acknowledge a commit that waits for a synchronous standby, even if its session is ended', async () => {
