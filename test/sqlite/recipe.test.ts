@@ -1,5 +1,5 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { readdirSync, writeFileSync } from 'node:fs';
+import { readdirSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 
@@ -120,6 +120,30 @@ it('refuses a transaction while another program holds the lock, and continues af
   other.exec('rollback');
   await addUser(store, 'eve');
   expect([...store.now().users.scan()].map(({ id }) => id)).toEqual(['ada', 'eve']);
+});
+
+describe('opening', () => {
+  it('creates files that only their owner can read', async () => {
+    const umask = process.umask(0o022);
+    onTestFinished(() => void process.umask(umask));
+    const file = newFile();
+    await addUser((await open(file)).store, 'ada');
+    expect(['', '-wal', '-shm'].map((end) => statSync(file + end).mode & 0o777)).toEqual([0o600, 0o600, 0o600]);
+  });
+
+  it('refuses a SQLite with the WAL-reset bug', async () => {
+    const setVersion = (value: unknown) => void Object.defineProperty(process.versions, 'sqlite', { value });
+    const actual = process.versions['sqlite'];
+    onTestFinished(() => setVersion(actual));
+    for (const version of ['3.9.0', '3.47.2', '3.51.2']) {
+      setVersion(version);
+      await expect(open(newFile())).rejects.toThrow('WAL-reset bug');
+    }
+    for (const version of ['3.51.3', '3.100.0']) {
+      setVersion(version);
+      await open(newFile());
+    }
+  });
 });
 
 describe('an erasure', () => {
