@@ -130,9 +130,10 @@ export class RunningMirror implements Mirror {
       this.#updater.onCommitted(update);
       this.#resets -= resets;
       this.position = { lineage: state.lineage, offset: state.offset };
+      for (const warning of warnings) void this.#report(warning);
+      await this.#updater.purge(state);
       this.failure = undefined;
       this.#retryMs = DELAY_MS;
-      for (const warning of warnings) void this.#report(warning);
       for (const waiter of waiters) {
         // Wait at most for the current head, which a restore can move back.
         if (state.offset < Math.min(waiter.offset, this.#settings.store.head)) continue;

@@ -26,6 +26,8 @@ export interface State extends Position {
   /** The time of the batch at `offset`. It reveals a log that went back and grew again under the same lineage. */
   readonly at: number | undefined;
   readonly lastErasure: number;
+  /** In SQLite, `<lineage>/<lastErasure>` of the last state whose erased values have left the files. */
+  readonly purged?: string | undefined;
   /** The tables have the events of the batches from this offset on. */
   readonly floor: number;
   /** A digest of the schema history's traces. It reveals releases that came and went while the mirror was stopped. */

@@ -71,6 +71,18 @@ export class Updater {
     if (!standsBy) this.#own = state;
   }
 
+  /** Removes erased values from the files after a commit. It records that afterwards, so a crash skips nothing. */
+  async purge({ lineage, lastErasure, purged: before }: State): Promise<void> {
+    const { database, name } = this.#settings;
+    const purged = `${lineage}/${lastErasure}`;
+    if (database.purge === undefined || lastErasure === 0 || purged === before) return;
+    await database.purge();
+    await database.transaction(name, async (query) => {
+      const state = await readState(database, query, name);
+      if (state !== undefined) await writeState({ database, query, types: database.types }, name, { ...state, purged });
+    });
+  }
+
   /** True if this process must leave the mirror to another one on the same log. The one that started last owns it. */
   #leavesToOther(state: State): boolean {
     const { store, layout, timeoutMs } = this.#settings;
@@ -156,6 +168,7 @@ export class Updater {
       digest: layout.digest,
       generation,
       tables,
+      purged: before?.purged,
       sortsDates: sortsDates(before),
     };
     return { state, warnings: [...leftovers.warnings, ...(await kept.warnings(before, state))] };

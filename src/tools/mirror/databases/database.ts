@@ -52,6 +52,8 @@ export interface Database {
   indexes(query: Query, table: string): Promise<string[]>;
   /** Lets a column hold another type, and keeps its indexes, but not its values. False if it cannot. */
   changeType(query: Query, change: TypeChange): Promise<boolean>;
+  /** Removes deleted values from the database's files, if the mirror can do that. */
+  purge?(): Promise<void>;
   /** Call when no transaction is open. The user's pool or connection stays open. */
   close(): Promise<void> | void;
 }

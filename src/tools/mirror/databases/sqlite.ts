@@ -14,6 +14,8 @@ const STATEMENTS_MAX = 64;
 
 const TABLES_WITH_TEXT = "select name from main.sqlite_master where type = 'table' and instr(sql, ?) > 0";
 
+const HAS_SAMPLES = "select name from main.sqlite_master where name = 'sqlite_stat4'";
+
 export class Sqlite implements Database {
   readonly types = SQLITE_TYPES;
   readonly unsortedTypes = SQLITE_TYPES_UNSORTED;
@@ -40,10 +42,22 @@ export class Sqlite implements Database {
   }
 
   transaction<A>(_lock: string, work: (query: Query) => Promise<A>): Promise<A> {
-    const run = (): Promise<A> => this.#transact(work);
-    const result = (lastTransactions.get(this.#connection) ?? Promise.resolve()).then(run, run);
-    lastTransactions.set(this.#connection, result);
-    return result;
+    return this.#inTurn(() => this.#transact(work));
+  }
+
+  /** Rewrites the file, since `secure_delete` misses the copies of rows that have moved between pages. */
+  purge(): Promise<void> {
+    return this.#inTurn(async () => {
+      // Try this first: while a long read lasts, each `vacuum` would add a copy of the database to the WAL.
+      this.#checkpoint('passive');
+      // `analyze` keeps samples of the keys of indexes (https://sqlite.org/fileformat2.html#stat4tab).
+      if ((await this.#query(HAS_SAMPLES)).length > 0) await this.#query('analyze main');
+      // A rollback journal that persists is truncated to this limit (https://sqlite.org/pragma.html).
+      const { journal_size_limit: limit } = this.#pragma('journal_size_limit');
+      this.#pragma('journal_size_limit = 0');
+      await this.#query('vacuum main').finally(() => this.#pragma(`journal_size_limit = ${limit}`));
+      this.#checkpoint('truncate');
+    });
   }
 
   /** Nothing to do: an SQLite file has one schema, and one writer at a time. */
@@ -77,6 +91,23 @@ export class Sqlite implements Database {
 
   close(): void {
     this.#statements.clear();
+  }
+
+  #inTurn<A>(run: () => Promise<A>): Promise<A> {
+    const result = (lastTransactions.get(this.#connection) ?? Promise.resolve()).then(run, run);
+    lastTransactions.set(this.#connection, result);
+    return result;
+  }
+
+  #pragma(text: string): Readonly<Record<string, number | bigint>> {
+    return (this.#connection.prepare(`pragma main.${text}`).all() as Record<string, number | bigint>[])[0]!;
+  }
+
+  /** Succeeds if the database has no WAL. */
+  #checkpoint(mode: 'passive' | 'truncate'): void {
+    const { busy, log, checkpointed } = this.#pragma(`wal_checkpoint(${mode})`);
+    if (Number(busy) !== 0 || checkpointed !== log)
+      throw new Error("erased values stay in SQLite's files until the transactions of other connections end");
   }
 
   async #transact<A>(work: (query: Query) => Promise<A>): Promise<A> {
