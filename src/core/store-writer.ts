@@ -1,6 +1,7 @@
 import type { AnyBody, AnyTransactOptions } from '../txn/transaction-runner.js';
 import type { HeadConfirmation } from '../txn/commit/log-sharing.js';
 import type { BatchSequence } from '../log/history/batch-sequence.js';
+import type { LogClaim } from '../log/stored/claimed-plan.js';
 
 /** How a store commits: in memory at once, or to a log outside the process. */
 export interface StoreWriter {
@@ -8,7 +9,9 @@ export interface StoreWriter {
   readonly isAsync?: boolean;
   /** True if the next transaction may see batches that are not pending yet: of queued calls, or of other processes. */
   readonly mayBeBehind?: boolean;
-  /** @throws `StoreClosed`; `LogRefused` if the log has failed; `PendingFull` */
+  /** Only if a program on another machine can take the log over. */
+  readonly claim?: LogClaim | undefined;
+  /** @throws `StoreClosed`; `LogRefused` if the log has failed, or its claim has expired; `PendingFull` */
   checkWritable(): void;
   /** Runs a transaction. Returns a promise if the log is outside the process. */
   transact(body: AnyBody, options: AnyTransactOptions): unknown;

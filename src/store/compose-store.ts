@@ -52,7 +52,7 @@ export function durableStore(
 /** Starts effects, except in a state machine: there they must not write to the store, so `MachineSetup` has them. */
 function effectsOfStore(
   parts: FullParts,
-  writer: Pick<StoreWriter, 'commit'>,
+  writer: Pick<StoreWriter, 'commit' | 'claim'>,
   isAfterCrash = false,
 ): OutboxProcessor | undefined {
   return parts.settings.machine === undefined ? startEffects(parts, writer, true, isAfterCrash) : undefined;

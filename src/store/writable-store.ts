@@ -238,6 +238,9 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
   }
 
   addTable(name: string, definition: Table): never {
+    // Check first, since nobody waits for the batch with the stored rows.
+    const refusal = this.#writer.claim?.refusal();
+    if (refusal !== undefined) throw refusal;
     const stored = storedRows(this.#parts, name, definition);
     new SchemaChanges(this.#parts).addTable(name, definition, stored.rows);
     insertStoredRows(this.#parts, this.#writer, name, stored);

@@ -7,6 +7,8 @@ import { locate, type DataOptions } from '../data/locate.js';
 import { printable, type Terminal } from '../output/terminal.js';
 import { lockPostgres } from '../postgres/lock.js';
 import { PostgresLog } from '../postgres/postgres-log.js';
+import { isS3Url } from '../s3/bucket.js';
+import { lockS3 } from '../s3/lock.js';
 import { claimStore } from '../stores/claim-store.js';
 
 interface Options extends DataOptions {
@@ -22,6 +24,7 @@ export async function runLock(
   data: string,
   { takeOver = false, json = false, ...options }: Options,
 ): Promise<void> {
+  if (isS3Url(data)) return lockS3(terminal, data, takeOver, json);
   await using _claim = takeOver ? await claimStore(data, options) : undefined;
   const stored = await locate(data, options);
   if (stored instanceof PostgresLog) return lockPostgres(terminal, stored, { takeOver, json });

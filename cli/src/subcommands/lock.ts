@@ -7,8 +7,8 @@ import type { Terminal } from '../output/terminal.js';
 export function lockCommand(terminal: Terminal): Command {
   return new Command('lock')
     .description('Tell which process has a log open for writing; or take the log from it.')
-    .argument('<data>', 'the data folder, or a PostgreSQL URL')
-    .option('--take-over', 'free the log: its process can write no more, and loses nothing that it has acknowledged')
+    .argument('<data>', 'the data folder, a PostgreSQL URL, or s3://bucket/prefix')
+    .option('--take-over', 'free the log from its process; in S3, let a manual claim lapse')
     .addOption(jsonOption())
     .addHelpText(
       'after',

@@ -4,6 +4,7 @@ import { platform } from '../../platform/platform.js';
 import { settlesWithin } from '../../platform/async/settles-within.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { Listener } from '../../log/memory/feed.js';
+import type { LogClaim } from '../../log/stored/claimed-plan.js';
 import { erasesOf } from '../../log/erasure/erasure-batch.js';
 import { CrashGuard } from './crash-guard.js';
 import { DeliveryRecorder } from './delivery-recorder.js';
@@ -21,6 +22,8 @@ export interface OutboxHost {
   /** The name, in messages, of the object that has the property `effects`. */
   readonly owner: 'store' | 'node';
   readonly writer: OutboxLog;
+  /** No handler runs while this claim is not valid. */
+  readonly claim?: LogClaim | undefined;
   /** How long `close` waits for running handlers before it tells them to stop, and how long after that, in ms. */
   readonly closeWaits: { readonly finishMs: number; readonly stopMs: number };
   /** The timer for these waits. Default: that of the platform. */
@@ -69,7 +72,9 @@ export class OutboxProcessor implements Listener {
     this.#parts = parts;
     this.#reader = reader;
     this.#host = host;
-    const { owner, writer } = host;
+    const { owner, writer, claim } = host;
+    const mayWrite = (): boolean => writer.hasFailed !== true && claim?.refusal() === undefined;
+    if (claim !== undefined) claim.onChange = () => (mayWrite() ? this.#wake() : this.#stop());
     const { erasures } = parts;
     const { onError, warn } = parts.settings;
     this.transactions = new HandlerTransactions(warn);
@@ -80,7 +85,7 @@ export class OutboxProcessor implements Listener {
       const isActive = (): boolean => this.#isActive;
       const recorder = new DeliveryRecorder({ effect: name, writer, isActive, onError });
       const mayRun = (): boolean =>
-        !this.#isClosing && writer.hasFailed !== true && reader.isRunning(name) && reader.formerLog(name) === undefined;
+        !this.#isClosing && mayWrite() && reader.isRunning(name) && reader.formerLog(name) === undefined;
       const onEnd = (): void => this.#advanced();
       const catchUp = new EffectCatchUp({ parts, outbox: reader.outbox, definition, writer: direct, isActive });
       const missedFrom = (): number => catchUp.missedFrom;

@@ -28,13 +28,13 @@ const CLOSE_WAITS = { finishMs: 5000, stopMs: 1000 };
  */
 export function startEffects(
   parts: EffectParts,
-  writer: Pick<StoreWriter, 'commit'>,
+  writer: Pick<StoreWriter, 'commit' | 'claim'>,
   isActive = true,
   isAfterCrash = false,
 ): OutboxProcessor | undefined {
   if (parts.outbox === undefined) return undefined;
   const host = { owner: 'store', writer: new OutboxWriter(parts, writer), closeWaits: CLOSE_WAITS } as const;
-  const processor = new OutboxProcessor(parts, parts.outbox, host);
+  const processor = new OutboxProcessor(parts, parts.outbox, { ...host, claim: writer.claim });
   processor.setActive(isActive, isAfterCrash);
   return processor;
 }

@@ -2,7 +2,7 @@ import { MemoirError } from '../../platform/errors.js';
 import type { Host } from '../file/host/host.js';
 import type { BackupState } from './backup-state.js';
 import { checkServer } from './check-server.js';
-import { readHead, writeCommit, type Commit, type StoredClaim } from './head.js';
+import { MANUAL_TAKEOVER_MS, readHead, writeClaim, writeCommit, type Commit, type StoredClaim } from './head.js';
 import type { ObjectStore } from './object-store.js';
 import { sleep } from './retries.js';
 
@@ -24,6 +24,8 @@ export interface HeadSettings {
 
 type ClaimedHead = Commit & { readonly claim: StoredClaim };
 
+export const DEFAULT_TAKEOVER_MS = 30_000;
+
 const POLL_MS = 500;
 
 /** Head access for a writer without a claim. It is refused while another process keeps renewing a claim. */
@@ -33,9 +35,13 @@ export function unclaimedHead(settings: HeadSettings): HeadAccess {
   return {
     async read() {
       const head = await readHead(store);
-      if (!isClaimed(head) || (await hasLapsed(settings, head))) return head;
-      const message = `${store.url} is claimed by ${head.claim.holder}: stop that program, or use another prefix`;
-      throw new MemoirError('LogLocked', message, { reason: 'BackupClaimed', holder: head.claim.holder });
+      if (!isClaimed(head)) return head;
+      const { holder, takeoverMs } = head.claim;
+      const isManual = takeoverMs === MANUAL_TAKEOVER_MS;
+      if (!isManual && (await hasLapsed(settings, head))) return head;
+      const release = isManual ? `. If it has ended, run "memoir lock ${store.url} --take-over"` : '';
+      const message = `${store.url} is claimed by ${holder}: stop that program, or use another prefix${release}`;
+      throw new MemoirError('LogLocked', message, { reason: 'BackupClaimed', holder });
     },
     async prepare() {
       if (!isChecked) await checkServer(store, onWarning);
@@ -51,6 +57,19 @@ export function unclaimedHead(settings: HeadSettings): HeadAccess {
 
 export function isClaimed(head: Commit | undefined): head is ClaimedHead {
   return head?.claim !== undefined && head.claim.end === undefined;
+}
+
+/**
+ * Returns the claim that is held. With `takeOver`, a manual claim then lapses like any other, unless it is renewed.
+ *
+ * @throws (rejects) `LogLocked` if the holder has written meanwhile
+ */
+export async function findClaim(store: ObjectStore, takeOver: boolean): Promise<StoredClaim | undefined> {
+  const head = await readHead(store);
+  if (!isClaimed(head)) return undefined;
+  if (takeOver && head.claim.takeoverMs === MANUAL_TAKEOVER_MS)
+    await writeClaim(store, head, { ...head.claim, takeoverMs: DEFAULT_TAKEOVER_MS });
+  return head.claim;
 }
 
 /**

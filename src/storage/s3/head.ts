@@ -22,6 +22,9 @@ import { unknownOutcomeError } from './retries.js';
 const HEAD = 'head.json.gz';
 const FORMAT = 1;
 
+/** The stored `takeoverMs` of a claim that only an operator can end. Versions up to 0.12 also wait that long. */
+export const MANUAL_TAKEOVER_MS = Number.MAX_SAFE_INTEGER;
+
 /** Names the only program that may acknowledge writes. */
 export interface StoredClaim {
   /** The id of the holder's data folder, and a random id that changes each time the folder is opened. */

@@ -62,6 +62,7 @@ const between = (min: number, max = TIMER_MS_MAX): Rule => [
   `a number from ${min} to ${max}`,
   (value) => typeof value === 'number' && value >= min && value <= max,
 ];
+const TIMEOUT = between(1000);
 
 const RULES: Readonly<Record<string, Rule>> = {
   url: TEXT,
@@ -71,7 +72,7 @@ const RULES: Readonly<Record<string, Rule>> = {
   retainMs: between(1, Infinity),
   everyMs: between(0),
   lastRoundMs: between(0),
-  takeoverMs: between(1000),
+  takeoverMs: [`${TIMEOUT[0]}, or Infinity`, (value) => value === Infinity || TIMEOUT[1](value)],
   keepHistory: FLAG,
   newGeneration: FLAG,
   ifEmpty: FLAG,

@@ -39,7 +39,7 @@ export function openErasableCopy(
     const commits = commitToQueue(settings, { appender, pendingBytesMax: undefined });
     const recovery = await recoverStore(settings, log, { ...commits, history: defaultWindow(settings, log), schedule });
     const { parts, committer: queue } = recovery;
-    const writer = new DurableWriter({ ...recovery, queue, durableLog: log, appender, schedule, plan });
+    const writer = new DurableWriter({ ...recovery, queue, durableLog: log, appender, schedule });
     refuseStaleProjections(parts, writer);
     // Activate the guard, or the erasure would mark a projection as current although it awaits its rebuild.
     if (settings.rebuild === 'online') parts.projectionGuard.activate();

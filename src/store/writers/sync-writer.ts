@@ -12,6 +12,7 @@ export class SyncWriter implements FullWriter {
   readonly #queue: LogQueue;
   /** Performs the asynchronous operations, such as snapshots and restores. */
   readonly #writer: DurableWriter;
+  readonly claim: DurableWriter['claim'];
   readonly commit: FullWriter['commit'];
   readonly readOlder: FullWriter['readOlder'];
   readonly restore: FullWriter['restore'];
@@ -22,6 +23,7 @@ export class SyncWriter implements FullWriter {
     this.#parts = parts;
     this.#queue = queue;
     this.#writer = writer;
+    this.claim = writer.claim;
     this.commit = writer.commit.bind(writer);
     this.readOlder = writer.readOlder.bind(writer);
     this.restore = writer.restore.bind(writer);
@@ -46,7 +48,7 @@ export class SyncWriter implements FullWriter {
       if (this.#queue.isBusy) throw busyError();
       // Free the history that a running snapshot pins, since it cannot finish until the program yields.
       if (this.#parts.retention.isFull) this.#writer.postponeSnapshot();
-      const result = transactions.run(body, options);
+      const result = this.#writer.acknowledge(transactions.run(body, options));
       if (start !== undefined) writes.durations.record(platform.elapsed() - start);
       return result;
     } catch (error) {

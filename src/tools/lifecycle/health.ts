@@ -23,7 +23,8 @@ export async function isWritable(store: ServerApp['store']): Promise<boolean> {
     await store.transact((() => undefined) as never);
     return true;
   } catch (error) {
-    return !(error instanceof MemoirError && error.code === 'LogRefused');
+    // A restart does not help against an expired claim: the store continues when the bucket is back.
+    return !(error instanceof MemoirError && error.code === 'LogRefused' && error.reason !== 'ClaimExpired');
   }
 }
 

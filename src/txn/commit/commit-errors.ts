@@ -45,6 +45,12 @@ export function unansweredError(cause: MemoirError): MemoirError {
   return new MemoirError('LogRefused', 'the log does not answer at present: try again later', { cause });
 }
 
+/** For a write that the log has, if its claim has expired before the caller got the result. */
+export function unclaimedError(cause: MemoirError): MemoirError {
+  const message = `the write is in this log, but a takeover may lose it: ${cause.message}. Repeat it with its id`;
+  return new MemoirError('OutcomeUnknown', message, { reason: 'ClaimExpired', cause });
+}
+
 /** For a transaction that has changed nothing, if it is unknown whether it has read the newest state. */
 export function unconfirmedError(cause: unknown): MemoirError {
   const message =

@@ -5,7 +5,7 @@ import { z } from 'zod';
 import { claimedLogIn } from '../../../src/storage/s3/claims/claimed-log.js';
 import { Machine, type MemoryBucket } from './memory-bucket.js';
 
-const TAKEOVER_MS = 1500;
+export const TAKEOVER_MS = 1500;
 const tables = { notes: table(z.object({ id: z.number(), text: z.string() }), { primaryKey: 'id' }) };
 const events = { Added: event(z.object({ id: z.number() }), { personal: [] }) };
 
@@ -25,6 +25,8 @@ export class ClaimingProgram {
   /** Takes the place of each pause. */
   onPause: () => unknown = () => undefined;
   onDelivery: (signal: { readonly aborted: boolean }) => unknown = () => undefined;
+  /** The clocks of its claim, which stand still until the test sets them. */
+  readonly time = { elapsed: 0, clock: 0 };
   #tick: (() => void) | undefined;
 
   constructor(
@@ -37,22 +39,26 @@ export class ClaimingProgram {
       setImmediate(() => void Promise.resolve(this.onPause()).then(then));
       return () => undefined;
     };
-    // The folder's lock has the slower timer.
+    // The folder's lock has a timer of its own.
     const every = (ms: number, tick: () => void) => {
-      if (ms >= 1000) return () => undefined;
+      if (ms === 1000) return () => undefined;
       this.#tick = tick;
       return () => (this.#tick = undefined);
     };
-    this.log = claimedLogIn(() => Object.assign(this.bucket, { close() {} }), {
-      dir: 'data',
-      url: bucket.url,
-      host: { ...machine.host, after, every },
-      everyMs: 3_600_000,
-      takeoverMs: TAKEOVER_MS,
-      lastRoundMs: 0,
-      onEnd: (error) => (this.ending = error),
-      ...options,
-    });
+    this.log = claimedLogIn(
+      () => Object.assign(this.bucket, { close() {} }),
+      {
+        dir: 'data',
+        url: bucket.url,
+        host: { ...machine.host, after, every },
+        everyMs: 3_600_000,
+        takeoverMs: TAKEOVER_MS,
+        lastRoundMs: 0,
+        onEnd: (error) => (this.ending = error),
+        ...options,
+      },
+      { elapsed: () => this.time.elapsed, clock: () => this.time.clock },
+    );
   }
 
   openStore(environment: string) {
@@ -111,6 +117,13 @@ export class ClaimingProgram {
       this.#tick();
       await new Promise(setImmediate);
     }
+  }
+
+  /** Lets time pass, and runs the timer of the claim once. */
+  async wait(ms: number): Promise<void> {
+    this.time.elapsed += ms;
+    this.#tick?.();
+    await new Promise(setImmediate);
   }
 
   setOutage(isDown: boolean): this {

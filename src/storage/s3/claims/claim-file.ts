@@ -12,6 +12,8 @@ export interface ClaimFile {
   readonly closedAt?: number;
   /** True if the backup has refused the folder at their last contact. */
   readonly isRefused?: true;
+  /** True only while the folder has a claim that does not lapse, so that a restart may write without the bucket. */
+  readonly isManual?: boolean;
 }
 
 /** Undefined if the file is missing or damaged. The folder then gets a new id, and waits for its old claim to lapse. */

@@ -2,15 +2,17 @@ import type { MemoirError } from '../../../platform/errors.js';
 import { createWarning } from '../../../platform/warnings.js';
 import { hasBatches, type BackupState } from '../backup-state.js';
 import { bytesOf } from '../batch-ranges.js';
-import type { Commit, StoredClaim } from '../head.js';
+import { MANUAL_TAKEOVER_MS, type Commit, type StoredClaim } from '../head.js';
 
 /** The batches in a backup may take this many times `retain.bytes` before a warning. */
 const HISTORY_FACTOR = 4;
 
 export function waitingWarning(url: string, { holder, takeoverMs }: StoredClaim): MemoirError {
-  const message =
-    `${url} is claimed by ${holder}. This store opens when that one has closed, or has not renewed its claim for ` +
-    `${takeoverMs / 1000} s`;
+  const lapse =
+    takeoverMs === MANUAL_TAKEOVER_MS
+      ? `after "memoir lock ${url} --take-over"`
+      : `has not renewed its claim for ${takeoverMs / 1000} s`;
+  const message = `${url} is claimed by ${holder}. This store opens when that one has closed, or ${lapse}`;
   return createWarning('BackupClaimed', { holder }, message);
 }
 

@@ -2,18 +2,23 @@
 //   one that takes the claim.
 // - Its reads and writes of the head run one at a time, so a renewal does not conflict with its own commit.
 // - After a failed write, it reads the head again: the write may have succeeded.
+// - Only a write of the head extends the term, in which the store may acknowledge writes.
 // - A claim that was lost or released is never taken again.
 import { SerialQueue } from '../../../platform/async/serial-queue.js';
 import { MemoirError, show } from '../../../platform/errors.js';
 import type { BackupState } from '../backup-state.js';
-import { isClaimed, unclaimedHead, type HeadAccess, type HeadSettings } from '../head-access.js';
-import { conflictError, readHead, writeClaim, writeCommit, type Commit, type StoredClaim } from '../head.js';
+import { DEFAULT_TAKEOVER_MS, isClaimed, unclaimedHead, type HeadAccess, type HeadSettings } from '../head-access.js';
+import { conflictError, MANUAL_TAKEOVER_MS, readHead, writeClaim, writeCommit } from '../head.js';
+import type { Commit, StoredClaim } from '../head.js';
 import { isFailedRequest, unknownOutcomeError } from '../retries.js';
+import { ClaimTerm, type Clocks } from './claim-term.js';
 
 export interface ClaimSettings extends HeadSettings {
   /** The id of the data folder. */
   readonly folder: string;
+  /** Infinity for manual takeovers. */
   readonly takeoverMs: number;
+  readonly clocks: Clocks;
   /** Returns the backup state to write when taking the claim. Rejects if the folder does not continue the backup. */
   readonly stateAfter: (head: Commit | undefined) => Promise<BackupState>;
   /** Called once, with the head as it was before this process took the claim. */
@@ -21,13 +26,14 @@ export interface ClaimSettings extends HeadSettings {
   readonly onLost: (error: MemoirError) => void;
 }
 
-/** Renewal ticks per `takeoverMs`, so four can fail. A tick is skipped if the head was written since the last one. */
+/** Renewal ticks per `takeoverMs`. A tick is skipped if the head was written since the last one. */
 const TICKS_PER_TAKEOVER = 6;
 
 /** One process's claim on a backup. */
 export class Claim implements HeadAccess {
   /** The last head that this process has read or written, even if another process has the claim. */
   lastSeen: Commit | undefined;
+  readonly term: ClaimTerm;
   readonly prepare: () => Promise<void>;
   readonly #settings: ClaimSettings;
   readonly #process: string;
@@ -45,6 +51,7 @@ export class Claim implements HeadAccess {
   constructor(settings: ClaimSettings) {
     this.#settings = settings;
     this.#process = settings.host.token();
+    this.term = new ClaimTerm(settings.store.url, settings.takeoverMs, settings.clocks);
     const unclaimed = unclaimedHead(settings);
     this.prepare = () => unclaimed.prepare();
   }
@@ -135,15 +142,20 @@ export class Claim implements HeadAccess {
   #hold(head: Commit): Commit {
     const { host, takeoverMs, onTaken } = this.#settings;
     if (!this.#isTaken) onTaken(this.#previous);
-    this.#stopTimer ??= host.every?.(takeoverMs / TICKS_PER_TAKEOVER, () => void this.#tick());
+    // A manual claim is renewed, too: that shows whether its holder runs, and tells the holder of a takeover.
+    const tickMs = (takeoverMs === Infinity ? DEFAULT_TAKEOVER_MS : takeoverMs) / TICKS_PER_TAKEOVER;
+    this.#stopTimer ??= host.every?.(tickMs, () => void this.#tick());
     this.#isTaken = true;
     this.#head = head;
     this.lastSeen = head;
+    this.term.confirm(head.claim!.beat);
     return head;
   }
 
   async #tick(): Promise<void> {
-    const isDue = !this.#hasWritten && this.#queue.size === 0;
+    const { isValid } = this.term;
+    if (!isValid) this.term.onChange();
+    const isDue = !(isValid && this.#hasWritten) && this.#queue.size === 0;
     this.#hasWritten = false;
     if (!isDue) return;
     try {
@@ -155,8 +167,10 @@ export class Claim implements HeadAccess {
   }
 
   #describe(): StoredClaim {
-    const { host, folder, takeoverMs } = this.#settings;
+    const { host, folder } = this.#settings;
+    const takeoverMs = Math.min(this.#settings.takeoverMs, MANUAL_TAKEOVER_MS);
     const holder = `process ${host.me.pid} on ${show(host.me.host)}`;
-    return { folder, process: this.#process, holder, takeoverMs, beat: ++this.#beat };
+    this.term.send(++this.#beat);
+    return { folder, process: this.#process, holder, takeoverMs, beat: this.#beat };
   }
 }

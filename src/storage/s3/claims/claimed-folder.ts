@@ -5,11 +5,13 @@
 //   closing:             close the log -> last round -> note the end in the folder -> release -> unlock the folder
 //
 // - The store gets its log only with the claim, or if the folder has data and the bucket does not answer.
+//   It then refuses writes until it has the claim, unless the folder has kept a manual one.
 // - The log refuses appends from the moment at which the backup has ended.
 // - A clean end is marked only if the backup has exactly the closed log.
 import { onAbort, type Abort } from '../../../platform/async/abort.js';
 import { MemoirError } from '../../../platform/errors.js';
 import type { ByteLog, StandbyLog } from '../../../log/byte-log.js';
+import { CLAIM, type ClaimedByteLog } from '../../../log/stored/claimed-plan.js';
 import { checkMissedReleases, refuseMissedReleases } from '../../file/backup/missed-releases.js';
 import type { FileLogSettings } from '../../file/file-log-settings.js';
 import { toMemoirError } from '../../file/files/file-errors.js';
@@ -28,6 +30,7 @@ import { readHead, type Commit } from '../head.js';
 import { isFailedRequest, isTransient, RETRY_MS, retryFor, sleep } from '../retries.js';
 import { StoredGeneration } from '../stored-generation.js';
 import { readClaimFile, writeClaimFile, type ClaimFile } from './claim-file.js';
+import type { Clocks } from './claim-term.js';
 import { historyWarning, takeoverWarning, waitingWarning } from './claim-warnings.js';
 import { Claim } from './claim.js';
 import { checkEnvironment, endOfGeneration, forkLineage, isHandover, stateAfter } from './succession.js';
@@ -39,7 +42,7 @@ import { checkEnvironment, endOfGeneration, forkLineage, isHandover, stateAfter 
 export type LogOrigin = 'empty' | 'folder' | 'handover' | 'restore';
 
 export interface OpenedFolder {
-  readonly log: ByteLog;
+  readonly log: ClaimedByteLog;
   readonly loop: BackupLoop;
   readonly origin: LogOrigin;
 }
@@ -49,6 +52,7 @@ export interface ClaimedFolderSettings extends BackupSettings, Omit<LoopSettings
   /** As for `LogPlan.open`. */
   readonly standby?: StandbyLog | undefined;
   readonly takeoverMs: number;
+  readonly clocks: Clocks;
   /** The store's `retain.bytes`, if it has that limit. */
   readonly retainedBytes: number | undefined;
   /** Aborts opening the folder. It has no effect once the process has begun to take the claim. */
@@ -128,6 +132,7 @@ export class ClaimedFolder {
         if (isClaimed(head) && head.claim.folder !== this.#file.folder) {
           if (!this.#hasWaited) {
             this.#hasWaited = true;
+            if (this.#file.isManual === true) await this.#note({ ...this.#file, isManual: false });
             await check?.(head);
             settings.onWarning(waitingWarning(settings.store.url, head.claim));
           }
@@ -172,7 +177,7 @@ export class ClaimedFolder {
     await this.#claim.take(head, state).finally(() => (this.#isTaking = false));
   }
 
-  async #openLog(): Promise<ByteLog> {
+  async #openLog(): Promise<ClaimedByteLog> {
     const admit = async (recovered: RecoveredLog, lock: WriterLock): Promise<RecoveredLog> => {
       this.#lock = lock;
       return this.#admit(recovered).catch(async (error: unknown) => {
@@ -186,7 +191,7 @@ export class ClaimedFolder {
     const { error } = this.loop.status();
     if (error === undefined) this.loop.start(this.#claim.isTaken ? this.#claim.lastSeen!.state.current.head : 0);
     else this.#fence(error);
-    return log;
+    return Object.assign(log, { [CLAIM]: this.#claim.term });
   }
 
   /** Runs with the folder's lock, so no other process of this folder is still using the claim. */
@@ -194,7 +199,8 @@ export class ClaimedFolder {
     const settings = this.#settings;
     const { host, dir } = settings;
     const { folder } = this.#file;
-    await this.#note({ ...(await readClaimFile(host.disk, dir)), folder });
+    const file = await readClaimFile(host.disk, dir);
+    await this.#note({ ...file, folder, isManual: file?.isManual === true && settings.takeoverMs === Infinity });
     let log = recovered;
     // Start a new lineage after a handover: the successor may have shown its readers batches that this folder lacks.
     const forkIfHandedOver = async (): Promise<void> => {
@@ -211,6 +217,7 @@ export class ClaimedFolder {
     } catch (error) {
       if (!isFailedRequest(error) || this.#hasWaited || this.#file.isRefused === true) throw error;
       await forkIfHandedOver();
+      if (this.#file.isManual === true) this.#claim.term.resume();
       this.#checkSignal();
     }
     return log;
@@ -256,7 +263,7 @@ export class ClaimedFolder {
       const marker = await readShutdownMarker(host.disk, dir);
       const { head, lineage } = this.#claim.lastSeen!.state.current;
       const isClean = marker?.offset === head && marker.lineage === lineage;
-      if (isClean) await this.#note({ ...this.#file, closedAt: head });
+      await this.#note({ ...this.#file, isManual: false, ...(isClean && { closedAt: head }) });
       await retryFor(host, lastRoundMs, () => this.#claim.release(isClean ? 'clean' : 'unclean'));
     } catch (error) {
       throw await this.#endWith(error, log);
@@ -288,7 +295,9 @@ export class ClaimedFolder {
 
   async #noteTaken(): Promise<void> {
     const { folder, closedAt, isRefused } = this.#file;
-    if (closedAt !== undefined || isRefused === true) await this.#note({ folder });
+    const isManual = this.#settings.takeoverMs === Infinity;
+    if (closedAt !== undefined || isRefused === true || isManual !== this.#file.isManual)
+      await this.#note({ folder, isManual });
   }
 
   async #note(file: ClaimFile): Promise<void> {

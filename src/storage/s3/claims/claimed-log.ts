@@ -4,6 +4,8 @@ import type { LogPlan } from '../../../log/byte-log.js';
 import { OPEN_CLAIMED, type ClaimedPlan } from '../../../log/stored/claimed-plan.js';
 import { FILE_LOG_OPTIONS, fileLog, fileLogSettings, type FileLogOptions } from '../../file/file-log.js';
 import { ClaimedFolder, type LogOrigin, type OpenedFolder } from './claimed-folder.js';
+import type { Clocks } from './claim-term.js';
+import { DEFAULT_TAKEOVER_MS } from '../head-access.js';
 import type { ObjectStore } from '../object-store.js';
 import { parseS3Url, S3Store } from '../s3-store.js';
 import type { Abort } from '../../../platform/async/abort.js';
@@ -25,8 +27,12 @@ import type { ContinuousBackup } from '../backup-loop.js';
 export interface ClaimedLogOptions
   extends FileLogOptions, BucketOptions, BackupRetentionOptions, BackupScheduleOptions {
   /**
-   * How long this program may fail to renew its claim before another one takes over. Keep it far above the longest time
+   * How long this program may fail to renew its claim before another one takes over. After four fifths of that time,
+   * the store refuses writes and stops its effects, until it has renewed the claim. Keep it far above the longest time
    * for which your event loop blocks. Default: 30,000.
+   *
+   * `Infinity` chooses manual takeovers: the store keeps writing while the bucket is unavailable, and after a crash, a
+   * program with another folder waits for `memoir lock s3://bucket/prefix --take-over`.
    */
   readonly takeoverMs?: number | undefined;
   /**
@@ -50,6 +56,8 @@ const OPTIONS = [...BUCKET_OPTIONS, ...RETENTION_OPTIONS, ...SCHEDULE_OPTIONS, '
  *
  * - `openStore` waits while another program has the claim, and restores the backup if the folder is empty. If the
  *   bucket is unavailable, it opens a folder that has data, and rejects for an empty one.
+ * - While the claim is not renewed, transactions reject with `LogRefused` and the reason `ClaimExpired`, and effects
+ *   and timers wait. A transaction that was being written when the claim expired rejects with `OutcomeUnknown`.
  * - `store.close()` uploads the rest and releases the claim, or rejects. The next program's effects, subscriptions and
  *   clients then continue. Until then, the backup keeps the process alive.
  * - If another program takes over, the store closes itself. `onEnd` gets an error whose `offset` and `head` are the
@@ -59,9 +67,9 @@ const OPTIONS = [...BUCKET_OPTIONS, ...RETENTION_OPTIONS, ...SCHEDULE_OPTIONS, '
  * The successor's `onError` then gets the warning `WritesMayBeLost`. A store with `readOnly` just reads the folder.
  *
  * If the bucket is unavailable, a restart that has its data opens as soon as its first request has failed, which can
- * take 30 seconds. If it had closed cleanly, its clients reload their rows. If `openStore` or `close` rejects with
- * `OutcomeUnknown`, it may have taken or released the claim. The next program then gets either a handover, or a restore
- * after `takeoverMs`.
+ * take 30 seconds. It writes once it has the claim, or at once if it has kept a manual one. If it had closed cleanly,
+ * its clients reload their rows. If `openStore` or `close` rejects with `OutcomeUnknown`, it may have taken or released
+ * the claim. The next program then gets either a handover, or a restore after `takeoverMs`.
  *
  * - `store.restore()` is refused. Restore the backup to a moment instead.
  * - The first deploy with a claim must not overlap. A program without one does not make its successor wait.
@@ -87,8 +95,12 @@ export function claimedLog(options: ClaimedLogOptions): ClaimedLog {
 }
 
 /** @param connect called for each opening */
-export function claimedLogIn(connect: () => ObjectStore & { close(): void }, options: ClaimedLogOptions): ClaimedLog {
-  const { dir, retainMs, keepHistory, signal, takeoverMs = 30_000 } = options;
+export function claimedLogIn(
+  connect: () => ObjectStore & { close(): void },
+  options: ClaimedLogOptions,
+  clocks: Clocks = platform,
+): ClaimedLog {
+  const { dir, retainMs, keepHistory, signal, takeoverMs = DEFAULT_TAKEOVER_MS } = options;
   const ofFolder = { dir, ...Object.fromEntries(Object.entries(options).filter(([name]) => !OPTIONS.includes(name))) };
   const folder = fileLog(ofFolder);
   const { codec, keep, snapshotEvery } = folder;
@@ -115,7 +127,7 @@ export function claimedLogIn(connect: () => ObjectStore & { close(): void }, opt
         stop(error);
         options.onEnd?.(error);
       };
-      const callbacks = { onError, onWarning: onError, onEnd, disconnect, now: platform.clock };
+      const callbacks = { onError, onWarning: onError, onEnd, disconnect, now: platform.clock, clocks };
       try {
         opened = await ClaimedFolder.open({ ...settings, ...callbacks, store, environment, retainedBytes, standby });
         return opened.log;

@@ -7,7 +7,7 @@ import { z } from 'zod';
 
 import { chainsOf } from '../../../../src/storage/s3/backup-state.js';
 import { readBackup } from '../../../../src/storage/s3/head.js';
-import { ClaimingProgram } from '../../../support/logs/claiming-program.js';
+import { ClaimingProgram, TAKEOVER_MS } from '../../../support/logs/claiming-program.js';
 import { Machine, MemoryBucket, REQUEST_FAULTS } from '../../../support/logs/memory-bucket.js';
 import { testSeeds } from '../../../support/random/random-seed.js';
 import { TestRandom } from '../../../support/random/test-random.js';
@@ -207,6 +207,8 @@ it.each(CASES)('restores what the model has, with seed %i and a retention of %d 
 });
 
 /** Programs that follow each other. The model has the ids that were acknowledged, and those that were uploaded. */
+const EXPIRED = { code: 'LogRefused', reason: 'ClaimExpired' };
+
 class Deployment {
   readonly bucket = new MemoryBucket();
   program!: ClaimingProgram;
@@ -304,6 +306,8 @@ class Deployment {
     const old = this.program.setOutage(true);
     const { head } = this.uploaded;
     await this.write();
+    await old.wait(TAKEOVER_MS);
+    await expect(old.add(0)).rejects.toMatchObject(EXPIRED);
     await this.takeOver();
     await this.expectReplaced(old, head);
   }
@@ -316,7 +320,7 @@ class Deployment {
     const restarted = new ClaimingProgram(this.bucket, first.machine).setOutage(true);
     await this.start(restarted, { hasWaited: false, keepsLineage: false });
     if (this.random.bool(0.5)) return this.upload();
-    await this.write();
+    await expect(restarted.add(0)).rejects.toMatchObject(EXPIRED);
     Object.assign(this, { program: first, ids });
     await this.start(new ClaimingProgram(this.bucket), { hasWaited: false, keepsLineage: true });
     await this.expectReplaced(restarted, head);
@@ -324,7 +328,10 @@ class Deployment {
 
   async expectReplaced(old: ClaimingProgram, uploadedHead: number) {
     const head = this.bucket.objects.get('head.json.gz');
-    const loss = { reason: 'ClaimLost', offset: uploadedHead + 1, head: old.store.head };
+    const loss = {
+      reason: 'ClaimLost',
+      ...(old.store.head > uploadedHead && { offset: uploadedHead + 1, head: old.store.head }),
+    };
     await expect(old.setOutage(false).log.flush()).rejects.toThrow('has taken over');
     await expect(old.add(0)).rejects.toMatchObject({ name: 'MemoirError' });
     await expect(old.store.close()).rejects.toMatchObject(loss);

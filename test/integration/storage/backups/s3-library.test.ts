@@ -1,5 +1,6 @@
 import { renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { gunzipSync } from 'node:zlib';
 
 import { S3Client } from '@aws-sdk/client-s3';
 import { openStore, type MemoirError } from 'memoir';
@@ -88,6 +89,20 @@ it('hands the S3 claim to the next store on the same folder, even one with `sync
   await next.close();
   expect((await memoir('info', url)).out).toContain('closed cleanly by');
   expect([await restoredIds(), next.lineage]).toEqual([[1, 2, 3], old.store.lineage]);
+});
+
+it('lets `memoir lock` name the holder of a manual claim, and make the claim lapse', async () => {
+  const storedMs = () => JSON.parse(String(gunzipSync(s3.objects.get('shop/head.json.gz')!))).claim.takeoverMs;
+  const log = claimedLog({ dir, url, takeoverMs: Infinity, everyMs: 3_600_000 });
+  const { store } = await openPeople(log);
+  await log.flush();
+  expect([(await memoir('lock', url)).out, storedMs()]).toEqual([expect.stringContaining('by process'), 2 ** 53 - 1]);
+  expect([(await memoir('lock', url, '--take-over')).out, storedMs()]).toEqual([
+    expect.stringContaining('next'),
+    30_000,
+  ]);
+  await store.close();
+  expect((await memoir('lock', url)).out).toBe(`${url} is free\n`);
 });
 
 it('backs up a node of the cluster starter under its id', async () => {

@@ -1,0 +1,190 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { openStore, schedule, table } from 'memoir';
+import { describe, expect, it, vi } from 'vitest';
+import { z } from 'zod';
+
+import { deferred } from '../../../../src/platform/async/promises.js';
+import { findClaim } from '../../../../src/storage/s3/head-access.js';
+import { isWritable } from '../../../../src/tools/lifecycle/health.js';
+import { ClaimingProgram as Program, TAKEOVER_MS } from '../../../support/logs/claiming-program.js';
+import { Machine, MemoryBucket } from '../../../support/logs/memory-bucket.js';
+
+const VALID_MS = 0.8 * TAKEOVER_MS;
+const REFUSED = { code: 'LogRefused', reason: 'ClaimExpired' };
+const UNKNOWN = { code: 'OutcomeUnknown', reason: 'ClaimExpired' };
+const MANUAL = { takeoverMs: Infinity };
+
+async function running(options = {}) {
+  const program = await new Program(new MemoryBucket(), undefined, options).open();
+  await program.add(1);
+  await program.log.flush();
+  return program;
+}
+
+async function turns(): Promise<void> {
+  for (let turn = 0; turn < 20; turn++) await new Promise(setImmediate);
+}
+
+describe('a claim that is not renewed', () => {
+  it('stops writes before a takeover is possible, and lets them continue after a renewal', async () => {
+    await using program = (await running()).setOutage(true);
+    await program.wait(VALID_MS - 1);
+    await program.add(2);
+    await program.wait(1);
+    await expect(program.add(3)).rejects.toMatchObject(REFUSED);
+    await expect(program.store.erase({ table: 'notes', key: 1 })).rejects.toMatchObject(REFUSED);
+    await expect(program.store.transactAsync(async () => undefined)).rejects.toMatchObject(REFUSED);
+    expect([program.ids, await isWritable(program.store)]).toEqual([[1, 2], true]);
+    await program.setOutage(false).renew();
+    await program.add(4);
+    expect([program.ids, program.sent]).toEqual([
+      [1, 2, 4],
+      [1, 2, 4],
+    ]);
+  });
+
+  it.each(['elapsed', 'clock'] as const)('expires in a pause that only `%s` shows, before any timer', async (clock) => {
+    await using program = await running();
+    program.time[clock] += VALID_MS;
+    await expect(program.add(2)).rejects.toMatchObject(REFUSED);
+  });
+
+  it('is not extended by a wall clock that is set back, or by reading the head', async () => {
+    await using program = await running();
+    const { bucket } = program;
+    bucket.before = (number) => (bucket.requests[number] === 'putIf' ? 'refused' : undefined);
+    program.time.clock -= 3_600_000;
+    for (let tick = 0; tick < 4; tick++) await program.wait(VALID_MS / 4).then(turns);
+    await expect(program.add(2)).rejects.toMatchObject(REFUSED);
+  });
+
+  it('counts from before the renewal was sent', async () => {
+    await using program = await running();
+    program.bucket.before = () => void (program.time.elapsed = VALID_MS);
+    await program.renew();
+    await expect(program.add(2)).rejects.toMatchObject(REFUSED);
+  });
+
+  it('does not acknowledge a write that is under way, which can be repeated with its id', async () => {
+    await using program = await running();
+    const write = () => program.store.transact((tx) => tx.notes.insert({ id: 2, text: '' }), { id: 'second' });
+    const writing = write();
+    program.time.elapsed += VALID_MS;
+    await expect(writing).rejects.toMatchObject(UNKNOWN);
+    await expect(write()).rejects.toMatchObject(REFUSED);
+    await program.renew();
+    expect([await write(), program.ids]).toMatchObject([{ repeated: true }, [1, 2]]);
+  });
+
+  it('completes an erasure that is under way, but does not acknowledge it', async () => {
+    await using program = await running();
+    const { store } = program;
+    const before = store.head;
+    store.changes().subscribe({ next: () => (program.time.elapsed += VALID_MS), error() {} });
+    await expect(store.erase({ table: 'notes', key: 1 })).rejects.toMatchObject(UNKNOWN);
+    expect([program.ids, store.asOf(before).notes.has(1)]).toEqual([[], false]);
+  });
+
+  it('stops a synchronous store, also in the middle of a write', async () => {
+    const program = new Program(new MemoryBucket());
+    const tables = { notes: table(z.object({ id: z.number() }), { primaryKey: 'id' }) };
+    await using store = await openStore({ tables, log: program.log, sync: true });
+    const write = (id: number) =>
+      store.transact((tx) => {
+        tx.notes.insert({ id });
+        program.time.elapsed += VALID_MS;
+      });
+    expect(() => write(1)).toThrow(expect.objectContaining(UNKNOWN));
+    expect(() => write(2)).toThrow(expect.objectContaining(REFUSED));
+    expect(() => store.addTable('more', tables.notes)).toThrow(expect.objectContaining(REFUSED));
+  });
+
+  it('aborts running handlers, and starts no other until the renewal', async () => {
+    await using program = (await running()).setOutage(true);
+    const handler = deferred();
+    const onDelivery = vi.fn<Program['onDelivery']>(() => handler.promise);
+    program.onDelivery = onDelivery;
+    await program.store.transact((tx) => void tx.emit('Added', { id: 2 }));
+    await expect.poll(() => onDelivery.mock.calls).toHaveLength(1);
+    await program.store.transact((tx) => void tx.emit('Added', { id: 3 }));
+    await program.wait(VALID_MS);
+    expect(onDelivery.mock.calls[0]![0].aborted).toBe(true);
+    const { length } = onDelivery.mock.calls;
+    handler.reject(new Error('aborted'));
+    await turns();
+    expect(onDelivery.mock.calls).toHaveLength(length);
+    program.onDelivery = () => undefined;
+    await program.setOutage(false).renew();
+    await program.store.effects.idle();
+    expect(new Set(program.sent)).toEqual(new Set([1, 2, 3]));
+  });
+
+  it('fires no timer until the renewal', async () => {
+    await using program = await running();
+    await program.store.transact((tx) => schedule(tx, 'Added', { id: 2 }, { at: tx.at + 1 }));
+    program.time.elapsed += VALID_MS;
+    const { head } = program.store;
+    await new Promise((resolve) => setTimeout(resolve, 100));
+    expect(program.store.head).toBe(head);
+    await program.renew();
+    await expect.poll(() => program.sent, { timeout: 20_000 }).toEqual([1, 2]);
+  });
+
+  it('lets a restart during an outage read, but not write until it has the claim', async () => {
+    const old = await running();
+    await using next = await new Program(old.bucket, await old.kill(), { isCopy: false }).setOutage(true).open();
+    await expect(next.add(2)).rejects.toMatchObject(REFUSED);
+    await next.setOutage(false).log.flush();
+    await next.add(3);
+    expect(next.ids).toEqual([1, 3]);
+  });
+});
+
+describe('a manual claim', () => {
+  const restart = (old: Program, machine: Machine, options = {}) =>
+    new Program(old.bucket, machine, { isCopy: false, ...options }).setOutage(true).open();
+
+  it('lets its holder write during an outage, also after a crash', async () => {
+    const old = (await running(MANUAL)).setOutage(true);
+    await old.wait(1e9);
+    await old.add(2);
+    await using next = await restart(old, await old.kill(), MANUAL);
+    await next.add(3);
+    expect(next.ids).toEqual([1, 2, 3]);
+  });
+
+  it('does not let a restart write during an outage if the stored claim may be another', async () => {
+    const [released, automatic, changed] = [await running(MANUAL), await running(), await running(MANUAL)];
+    await released.store.close();
+    await using afterRelease = await restart(released, released.machine, MANUAL);
+    await using nowManual = await restart(automatic, await automatic.kill(), MANUAL);
+    await using nowAutomatic = await restart(changed, await changed.kill());
+    for (const one of [afterRelease, nowManual, nowAutomatic]) await expect(one.add(2)).rejects.toMatchObject(REFUSED);
+  });
+
+  it('stays with a holder that renews it after an operator has ended it', async () => {
+    await using program = await running(MANUAL);
+    await findClaim(program.bucket, true);
+    await program.renew();
+    expect(await findClaim(program.bucket, false)).toMatchObject({ takeoverMs: Number.MAX_SAFE_INTEGER });
+  });
+
+  it('refuses a backup writer without a wait', async () => {
+    await using program = await running(MANUAL);
+    const writer = (await Machine.restored(program.bucket)).writer(program.bucket.otherClient());
+    await expect(writer.update()).rejects.toThrow('--take-over');
+  });
+
+  it('of the golden backup is taken over only after an operator has ended it', async () => {
+    const dir = join(import.meta.dirname, '../../../golden/s3-manual');
+    const keys = ['head.json.gz', ...readdirSync(join(dir, 'data')).map((one) => `data/${one}`)];
+    await using next = new Program(new MemoryBucket(new Map(keys.map((key) => [key, readFileSync(join(dir, key))]))));
+    let pauses = 0;
+    next.onPause = () => ++pauses === 200 && findClaim(next.bucket, true);
+    await next.open();
+    expect([pauses, next.ids, next.warnings('WritesMayBeLost').length]).toEqual([260, [1], 1]);
+    expect(next.warnings('BackupClaimed')[0]!.message).toContain('memoir lock s3://bucket/prefix --take-over');
+  });
+});
