@@ -24,10 +24,10 @@ afterAll(() => server.stop());
 
 /** Writes through logs, snapshots, consumers, an erasure, a mirror and the catalog of tenants. */
 async function writeEverything(pool: pg.Pool, schema: string, name: string): Promise<void> {
-  await using store = await openStore({ tables, log: postgresLog({ pool, schema, name }) });
+  await using store = await openStore({ tables, environment: 'test', log: postgresLog({ pool, schema, name }) });
   await store.transact((tx) => tx.notes.insert({ id: 'ada' }));
   await store.saveSnapshot();
-  store.changes({ name: 'search', from: 'now' }).subscribe();
+  store.changes({ name: 'search', from: 'now' }).subscribe().unsubscribe();
   await store.erase({ table: 'notes', key: 'ada' });
   await using copy = mirror(store, { postgres: pool, schema, name, prefix: name, tables: ['notes'] });
   await copy.sync();
