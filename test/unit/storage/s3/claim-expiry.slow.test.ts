@@ -35,7 +35,7 @@ describe('a claim that is not renewed', () => {
     await program.wait(1);
     await expect(program.add(3)).rejects.toMatchObject(REFUSED);
     await expect(program.store.erase({ table: 'notes', key: 1 })).rejects.toMatchObject(REFUSED);
-    await expect(program.store.transactAsync(async () => undefined)).rejects.toMatchObject(REFUSED);
+    await expect(program.store.transactAsync(() => Promise.resolve())).rejects.toMatchObject(REFUSED);
     expect([program.ids, await isWritable(program.store)]).toEqual([[1, 2], true]);
     await program.setOutage(false).renew();
     await program.add(4);
