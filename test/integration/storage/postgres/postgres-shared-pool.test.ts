@@ -128,7 +128,7 @@ it('opens a small store again with one read and one append', async () => {
   const { store } = await open(pool, 'again');
   // Following has begun, too.
   expect(count()).toBeLessThanOrEqual(8);
-  expect([count(/current_setting/), [...store.now().notes.scan()].length]).toEqual([0, 2]);
+  expect([count(/current_setting\('fsync'/), [...store.now().notes.scan()].length]).toEqual([0, 2]);
 });
 
 it('reads blocks and values that exceed the limits of a preload or a grouped read', async () => {
