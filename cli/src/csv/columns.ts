@@ -1,4 +1,4 @@
-import { parseJson } from '../output/exact-numbers.js';
+import { parseExactJson } from '../output/exact-numbers.js';
 import { JsonValues, toNumber, ValueProblem, type Reading } from '../output/json-values.js';
 import { fieldsOf, type FieldShape, type Shape, type TableSchema } from '../data/schema.js';
 import { readDate, type DateStyle } from './dates.js';
@@ -154,7 +154,7 @@ function readBoolean(cell: string): boolean {
 
 function readJson(cell: string): unknown {
   try {
-    return parseJson(cell);
+    return parseExactJson(cell);
   } catch {
     throw new ValueProblem(`is ${JSON.stringify(cell)}: write a value of this type as JSON, such as ["a", "b"]`);
   }

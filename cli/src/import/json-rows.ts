@@ -4,7 +4,7 @@ import { readingOf } from '../csv/columns.js';
 import type { DateStyle } from '../csv/dates.js';
 import type { NumberStyle } from '../csv/numbers.js';
 import { EXIT, Failure } from '../failure.js';
-import { LongNumber, parseJson } from '../output/exact-numbers.js';
+import { LongNumber, parseExactJson } from '../output/exact-numbers.js';
 import { JsonValues, ValueProblem } from '../output/json-values.js';
 import type { Row, TableSchema } from '../data/schema.js';
 import { syntaxAdvice } from './advice.js';
@@ -63,7 +63,7 @@ async function* objectsIn(file: InputFile): AsyncGenerator<Item> {
 function* parsed(text: string, line: number): Generator<Item> {
   if (text.trim() === '') return;
   try {
-    yield { line, json: parseJson(text) };
+    yield { line, json: parseExactJson(text) };
   } catch {
     yield { line, text };
   }
@@ -72,7 +72,7 @@ function* parsed(text: string, line: number): Generator<Item> {
 function* listOf(text: string, name: string): Generator<Item> {
   let list: readonly unknown[];
   try {
-    list = parseJson(text) as readonly unknown[];
+    list = parseExactJson(text) as readonly unknown[];
   } catch (error) {
     throw new Failure(EXIT.usage, `${name} is not valid JSON: ${(error as Error).message}${syntaxAdvice(text, 1)}`);
   }

@@ -1,4 +1,4 @@
-import { randomUUID } from 'node:crypto';
+import { parseJson } from 'memoir/internal';
 
 const DECIMAL = /^[+-]?(\d*)\.?(\d*)(?:e([+-]?\d+))?$/i;
 
@@ -42,22 +42,12 @@ export class LongNumber {
   }
 }
 
-/** Like `JSON.parse`, but returns long numbers as `LongNumber`. Node 20 does not give a reviver the source text. */
-export function parseJson(text: string): unknown {
-  const parsed: unknown = JSON.parse(text);
-  if (!MAY_BE_ROUNDED.test(text)) return parsed;
-  let prefix: string | undefined;
-  let isInString = false;
-  const marked = text.replace(/\\.|"|-?\d[\d.e+-]*/gi, (token) => {
-    if (token === '"') isInString = !isInString;
-    const isLong = !isInString && token !== '"' && (Math.abs(Number(token)) >= 2 ** 53 || !keepsItsDigits(token));
-    if (!isLong) return token;
-    prefix ??= randomUUID();
-    return `"${prefix}${token}"`;
-  });
-  if (prefix === undefined) return parsed;
-  const mark = prefix;
-  return JSON.parse(marked, (_, value: unknown) =>
-    typeof value === 'string' && value.startsWith(mark) ? new LongNumber(value.slice(mark.length)) : value,
-  );
+/** Like `parseJson`, but returns long numbers as `LongNumber`. */
+export function parseExactJson(text: string): unknown {
+  return parseJson(text, MAY_BE_ROUNDED.test(text) ? readExactly : undefined);
+}
+
+function readExactly(text: string): number | LongNumber {
+  const number = Number(text);
+  return Math.abs(number) >= 2 ** 53 || !keepsItsDigits(text) ? new LongNumber(text) : number;
 }

@@ -1,5 +1,6 @@
 import { MemoirError } from '../../platform/errors.js';
 import { schemaText, type RowSchema, type StoreSchema } from '../schema/store-schema.js';
+import { parseJson } from '../values/parse-json.js';
 import { digestOf, schemaDigest } from './digests.js';
 import { dropNames } from './drop-names.js';
 import { defaultText, notesOf } from './field-notes.js';
@@ -66,7 +67,7 @@ function withRelease(before: SchemaHistory, definitions: Definitions, isIncomple
   const known = earlier.findLast(isSame);
   // Reuse the ids of an earlier release with this schema, unless there is a `drop`: then names keep their newest ids.
   const recorded = known ?? (drop.length > 0 ? undefined : earlier.findLast((one) => one.schema === schema));
-  const copy = JSON.parse(JSON.stringify(before)) as SchemaHistory;
+  const copy = parseJson(JSON.stringify(before)) as SchemaHistory;
   const recorder = new ReleaseRecorder(copy, definitions, recorded, earlier.findIndex(isSame));
   const { ids, handlers } = recorder.record();
   const isUnchanged = known !== undefined && JSON.stringify(ids) === JSON.stringify(known.ids ?? {});

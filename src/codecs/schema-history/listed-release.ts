@@ -1,3 +1,4 @@
+import { parseJson } from '../values/parse-json.js';
 import type { Definition, Definitions } from './release-recorder.js';
 import { releaseDigests } from './add-release.js';
 import type { Releases } from './releases.js';
@@ -113,9 +114,8 @@ export function releaseToJson(release: ListedRelease): string {
 /** @throws `Damaged` */
 export function releaseFromJson(position: number, text: string): ListedRelease {
   try {
-    const revive = (name: string, value: unknown): unknown =>
-      name === 'fallback' ? plainFromJson(JSON.parse(value as string)) : value;
-    const data = JSON.parse(text, revive) as ListedRelease;
+    const data = parseJson(text) as ListedRelease;
+    readDefaults(data);
     const { upgrades } = data.writer!;
     const release = { ...data, upgrades, hasUpgrades: upgrades.length > 0 };
     digestsOf(release);
@@ -123,6 +123,15 @@ export function releaseFromJson(position: number, text: string): ListedRelease {
   } catch (cause) {
     const message = `record ${position} of the releases of the stores is damaged: restore it, or remove it`;
     throw new MemoirError('Damaged', message, { cause });
+  }
+}
+
+/** Decodes in place the defaults that `releaseToJson` has encoded. */
+function readDefaults(json: unknown): void {
+  if (typeof json !== 'object' || json === null) return;
+  for (const [name, value] of Object.entries(json)) {
+    if (name === 'fallback') Object.assign(json, { fallback: plainFromJson(parseJson(value as string)) });
+    else readDefaults(value);
   }
 }
 

@@ -2,6 +2,7 @@ import { MemoirError, releaseTooOld } from '../../platform/errors.js';
 import type { RowSchema, StoreSchema, TableSchema } from '../schema/store-schema.js';
 import { shapeToJson } from '../shapes/shape-json.js';
 import type { Shape } from '../shapes/shape.js';
+import { parseJson } from '../values/parse-json.js';
 import { claimNames, type Claim } from './claim-names.js';
 import { definedPart, definitionDigest } from './digests.js';
 import type { Drop } from './drop-names.js';
@@ -234,5 +235,5 @@ const storedShapes = new WeakMap<Shape, Shape>();
 
 /** Returns a shape as files store it, without aliases and defaults. */
 export function storedShape(row: Shape): Shape {
-  return getOrInsert(storedShapes, row, () => JSON.parse(shapeToJson(row)) as Shape);
+  return getOrInsert(storedShapes, row, () => parseJson(shapeToJson(row)) as Shape);
 }

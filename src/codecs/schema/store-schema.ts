@@ -1,3 +1,4 @@
+import { parseJson } from '../values/parse-json.js';
 import type { WriterNote } from './writer-note.js';
 import { ValueError } from '../bytes/value-error.js';
 import type { SchemaRecord } from '../schema-history/schema-history.js';
@@ -59,7 +60,7 @@ function rowText(head: object, row: Shape): string {
 
 /** Parses the result of `schemaText`. Throws a `ValueError` `Damaged` if it is malformed. */
 export function readSchema(text: string): StoreSchema {
-  const data = parseJson(text);
+  const data = schemaJson(text);
   const { tables, events } = isPlainObject(data) ? data : { tables: data, events: undefined };
   if (!Array.isArray(tables)) throw new ValueError('Damaged', 'has no list of tables');
   if (Array.isArray(data)) return { tables: tables.map(readTable), events: undefined };
@@ -89,9 +90,9 @@ function readEvent(event: unknown): RowSchema {
   return { name, version, row: readShape(row) };
 }
 
-function parseJson(text: string): unknown {
+function schemaJson(text: string): unknown {
   try {
-    return JSON.parse(text);
+    return parseJson(text);
   } catch {
     throw new ValueError('Damaged', 'has a schema that is not JSON');
   }

@@ -5,6 +5,7 @@ import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { TableReader } from '../../codecs/evolution/schema-readers.js';
 import type { RowReader } from '../../codecs/schema/byte-codec.js';
 import type { StoreSchema, TableSchema } from '../../codecs/schema/store-schema.js';
+import { parseJson } from '../../codecs/values/parse-json.js';
 import type { AnyBatch, AnyChange } from '../../log/batch.js';
 import type { WrittenSchema } from '../../log/byte-log.js';
 import { changeOf, NO_EVENTS, readBatchHead, withContent, type BatchDecoder } from '../../log/format/batch-coder.js';
@@ -117,7 +118,7 @@ export class KeyDecoder {
 function rowTypesOf({ avro, notes }: WrittenSchema): readonly (ComplexType | undefined)[] {
   if (notes['memoir.codec'] !== 'avro') return [];
   try {
-    const changes = (JSON.parse(avro) as ComplexType).fields!.find(({ name }) => name === 'changes')!;
+    const changes = (parseJson(avro) as ComplexType).fields!.find(({ name }) => name === 'changes')!;
     return ((changes.type as ComplexType).items as ComplexType[]).map((change) => {
       // The first field of a change is a union of null and a record, whose only field is the row.
       const wrapper = (change.fields![0]!.type as AvroType[])[1] as ComplexType;

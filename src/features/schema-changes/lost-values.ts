@@ -13,6 +13,7 @@ import type { FieldNode } from '../../codecs/schema-history/field-node.js';
 import type { ResolvedDefinition } from '../../codecs/schema-history/resolved-definition.js';
 import { numberedId } from '../../codecs/schema-history/schema-history.js';
 import { equalPlain } from '../../codecs/values/equality.js';
+import { parseJson } from '../../codecs/values/parse-json.js';
 import { cloneData, getOwn, isPlainObject } from '../../codecs/values/plain-data.js';
 import { plainFromJson } from '../../codecs/values/plain-json.js';
 import { getOrInsert, groupBy } from '../../platform/collections/maps.js';
@@ -136,7 +137,7 @@ function keepsOtherFields({ input, run }: StepCall, places: readonly Place[]): b
 function hasValue({ name: { node, after }, owner }: Place): boolean {
   const value = owner.values.get(node);
   const fallback = after.definition.defaultAt(after.node)?.value;
-  return value !== undefined && (fallback === undefined || !equalPlain(value, plainFromJson(JSON.parse(fallback))));
+  return value !== undefined && (fallback === undefined || !equalPlain(value, plainFromJson(parseJson(fallback))));
 }
 
 /** A step that returns another branch, such as `none` for a `some`, gives up the required fields on purpose. */

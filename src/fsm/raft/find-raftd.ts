@@ -4,6 +4,8 @@ import { readFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 
+import { parseJson } from '../../core/facade.js';
+
 /** The SHA-256 of each prebuilt raftd, by system. scripts/release/release.mjs adds this file to memoir's package. */
 const HASHES = 'dist/raftd-hashes.json';
 
@@ -31,7 +33,7 @@ export async function findRaftd(root: string, platform: string, arch: string): P
 async function releasedHash(root: string, system: string): Promise<string> {
   const path = join(root, HASHES);
   if (!existsSync(path)) throw new Error('this memoir is not from "npm run release", so it accepts no prebuilt raftd');
-  const hashes = JSON.parse(await readFile(path, 'utf8')) as Record<string, string>;
+  const hashes = parseJson(await readFile(path, 'utf8')) as Record<string, string>;
   const hash = hashes[system];
   if (hash === undefined) throw new Error(`releases have no prebuilt raftd for ${system}`);
   return hash;

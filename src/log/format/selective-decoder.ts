@@ -3,6 +3,7 @@
 import { avroSkipper, type AvroType, type ComplexType, type Skipper } from '../../codecs/bytes/avro-skipper.js';
 import { ByteReader, readBranch } from '../../codecs/bytes/byte-reader.js';
 import type { TableReader } from '../../codecs/evolution/schema-readers.js';
+import { parseJson } from '../../codecs/values/parse-json.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
 import { NO_META, type AnyBatch, type AnyChange, type AnyEvent } from '../batch.js';
 import type { WrittenSchema } from '../byte-log.js';
@@ -60,7 +61,7 @@ const NO_SKIPPERS: Skippers = { changes: [], rows: [], events: [] };
 function skippersOf({ avro, notes }: WrittenSchema): Skippers {
   if (!SKIPPABLE_CODECS.includes(notes['memoir.codec'])) return NO_SKIPPERS;
   try {
-    const { fields } = JSON.parse(avro) as ComplexType;
+    const { fields } = parseJson(avro) as ComplexType;
     const branchesOf = (list: string): readonly ComplexType[] => {
       const array = fields!.find(({ name }) => name === list)?.type as ComplexType | undefined;
       return (array?.items ?? []) as ComplexType[];

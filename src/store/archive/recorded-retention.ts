@@ -3,6 +3,7 @@
 // writer does, and it keeps a process of 0.12 without `retain` from deleting what the log retains.
 // docs/adr/059-recorded-retention.md has the reasons.
 
+import { parseJson } from '../../codecs/values/parse-json.js';
 import type { ByteLog, LogPlan } from '../../log/byte-log.js';
 import type { RetentionRecorder } from '../../log/retention/retention-record.js';
 import { isNarrower, type Keep } from '../../log/retention/retention-options.js';
@@ -27,7 +28,7 @@ function retentionText(retain: Keep): string {
 }
 
 function parseRetention(text: string): Keep {
-  return text.startsWith('{') ? (JSON.parse(text) as Keep) : 'all';
+  return text.startsWith('{') ? (parseJson(text) as Keep) : 'all';
 }
 
 /** True if the log has a recorded retention that deletes old batches. */

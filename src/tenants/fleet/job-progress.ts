@@ -1,3 +1,4 @@
+import { parseJson } from '../../codecs/values/parse-json.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { SerialQueue } from '../../platform/async/serial-queue.js';
 import { isStoreName } from '../store-names.js';
@@ -29,7 +30,7 @@ export class JobProgress {
     if (this.#job !== undefined) this.#saved = await this.#records.load(this.#job);
     if (this.#saved === undefined) return;
     try {
-      const { after, unfinished } = JSON.parse(this.#saved) as { after: unknown; unfinished: unknown[] };
+      const { after, unfinished } = parseJson(this.#saved) as { after: unknown; unfinished: unknown[] };
       if ((after !== null && typeof after !== 'string') || !unfinished.every(isStoreName))
         throw new TypeError('no names');
       this.after = after;

@@ -1,3 +1,4 @@
+import { parseJson } from '../../core/facade.js';
 import type { Entry } from '../../fsm/types.js';
 
 /**
@@ -60,5 +61,5 @@ export async function replayInOtherProcess(
     });
     child.stdin!.end(JSON.stringify(input));
   });
-  return JSON.parse(output) as { answers: unknown[]; hashes: string[] };
+  return parseJson(output) as { answers: unknown[]; hashes: string[] };
 }

@@ -4,7 +4,7 @@
 // - Before a command is sent, it is stored with its place in the queue, and marked as sent.
 // - A command is given up only if the server cannot read it, and no reload of the page would change that.
 
-import { equalPlain, type Position } from '../../../core/facade.js';
+import { equalPlain, parseJson, type Position } from '../../../core/facade.js';
 import type { CommandsRequest, CommandsResponse } from '../../protocol/commands.js';
 import type { Refusal } from '../../../features/sessions/outcomes.js';
 import { readWire } from '../../protocol/wire-values.js';
@@ -149,7 +149,7 @@ export class Sender {
           return { sequence, name, version, input, age: Math.max(0, Date.now() - sentAt!) };
         }),
       };
-      return readWire(await (await post('commands', request, signal, store)).json()) as CommandsResponse;
+      return readWire(parseJson(await (await post('commands', request, signal, store)).text())) as CommandsResponse;
     };
     try {
       return await send(queue.isOwn(first) ? first.sequence - 1 : 0);

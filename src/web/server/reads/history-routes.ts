@@ -1,4 +1,5 @@
 import type { Position, TableDefinition } from '../../../core/facade.js';
+import { parseJson } from '../../../core/facade.js';
 import type { HistoryResponse } from '../../protocol/history.js';
 import type { Reply } from '../http/exchange.js';
 import { fieldsOf } from '../http/json-body.js';
@@ -94,7 +95,7 @@ function readLimit(json: unknown): number | undefined {
 /** Parses a key as JSON. Text that is not valid JSON is used as a string key. */
 function parseKey(text: string | null): unknown {
   try {
-    return text === null ? undefined : JSON.parse(text);
+    return text === null ? undefined : parseJson(text);
   } catch {
     return text;
   }
