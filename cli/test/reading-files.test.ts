@@ -18,8 +18,8 @@ describe('a file that a spreadsheet has saved', () => {
     ['a byte order mark, and Windows line ends', `\ufeff${plain.replaceAll('\n', '\r\n')}`],
     ['old Mac line ends', plain.replaceAll('\n', '\r')],
     ['semicolons and a decimal comma', semicolons],
-    ['UTF-16 and tabs', utf16],
-    ['UTF-16 without a mark', utf16.subarray(2)],
+    ['UTF-16 and tabs', utf16, '--encoding', 'utf-16le'],
+    ['UTF-16 without a mark', utf16.subarray(2), '--encoding', 'utf-16le'],
     ['Windows-1252', Buffer.from(plain, 'latin1'), '--encoding', 'windows-1252'],
     ['a title, empty rows and rows of separators', `Tasks of March,,,,,\n\n,,,,,\n${plain}\n,,,,,\n`],
     ['a line that tells Excel the separator', `sep=;\r\n${semicolons}`],
@@ -175,6 +175,10 @@ describe('a file that holds no such table is refused', () => {
     ['a,b\n1,2\n', 'has no line with the names of the columns'],
     ['', 'is empty'],
     [Buffer.from(`${HEADER}é`, 'latin1'), 'is not UTF-8, near line 2: say --encoding'],
+    [Buffer.from(`${plain}é,\n`, 'latin1'), 'is not UTF-8, near line 2: say --encoding'],
+    [Buffer.concat([Buffer.from(`${HEADER}${'€\n'.repeat(5e4)}`), Buffer.of(0xe9, 10)]), 'near line 50002: say'],
+    [utf16, 'is not UTF-8, near line 1: say --encoding'],
+    [Buffer.from(HEADER, 'utf16le'), 'is not UTF-8, near line 1: say --encoding'],
     [Buffer.from('PK\u0003\u0004'), 'is a workbook'],
   ])('%#: %s', async (content, message) => {
     await expect(readTasks(content)).rejects.toThrow(message);

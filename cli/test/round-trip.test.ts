@@ -94,7 +94,8 @@ it('every value survives an export and an import, in each format', async () => {
 });
 
 it('escapes text that a spreadsheet would run as a formula, and the escaping is reversible', () => {
-  for (const text of ['=1', '+1', '-1', '@x', "'=1", '\t=1']) expect(mark(text)).toBe(`'${text}`);
+  for (const text of ['=1', '+1', '-1', '@x', "'=1", '\tx']) expect(mark(text)).toBe(`'${text}`);
   expect(mark("it's")).toBe("it's");
+  expect(mark('\t=1;@x')).toBe("'\t'\u2060=1;'\u2060@x");
   fc.assert(fc.property(texts, (text) => unmark(mark(text)) === text));
 });

@@ -15,7 +15,7 @@ import { planImport, type Refusal } from '../import/import-plan.js';
 import { printReport } from '../import/import-report.js';
 import { isAvroTarget, openTarget } from '../import/import-target.js';
 import { openInput, type AvroFile, type InputFile } from '../import/input-file.js';
-import type { GivenRow } from '../import/input-rows.js';
+import type { GivenRow, InputRow } from '../import/input-rows.js';
 import { type ReadingOptions } from '../import/reading-options.js';
 import { writeInBatches, type OnConflict } from '../import/row-writer.js';
 import { inputOf, type TableInput } from '../import/standard-schema.js';
@@ -46,10 +46,12 @@ export async function runImport(
   await using _claim = options.dryRun === true ? undefined : await claimStore(data, options);
   const stored = await locate(data, options);
   const open = () => openInput(path, options.encoding, terminal.input, options.format);
-  const adviceOnFile = async () => optionsAdvice((await readRows(terminal, await open(), input, options, false)).needs);
+  const read = async (file: InputFile | AvroFile, writesAvro: boolean) =>
+    readRows(terminal, file.name, await rowsOf(file, table, options, program.toWrite.rowBytesMax), input, writesAvro);
+  const adviceOnFile = async () => optionsAdvice((await read(await open(), false)).needs);
   const hasLog = await checkLog(stored, options.create === true || options.store !== undefined, adviceOnFile);
   const file = await open();
-  const { rows, refusals, needs } = await readRows(terminal, file, input, options, await isAvroTarget(stored));
+  const { rows, refusals, needs } = await read(file, await isAvroTarget(stored));
   const { dryRun = false, skipRefused = false, json = false, onConflict } = options;
   const about = { table: name, rows: rows.length + refusals.length, needs, dryRun };
   if (dryRun) {
@@ -99,9 +101,9 @@ async function checkLog(stored: StoredLog, mayCreate: boolean, adviceOnFile: () 
 /** Reads the whole file, since all rows are held in memory anyway. */
 async function readRows(
   terminal: Terminal,
-  file: InputFile | AvroFile,
+  name: string,
+  inputRows: AsyncIterable<InputRow>,
   { table, complete }: TableInput,
-  options: ReadingOptions,
   writesAvro: boolean,
 ): Promise<{
   readonly rows: readonly GivenRow[];
@@ -118,13 +120,13 @@ async function readRows(
     if (field === undefined) rows.push(given);
     else refusals.push({ line: given.line, reason: `${field} exceeds the 64 bits that a log in Avro can store` });
   };
-  for await (const found of await rowsOf(file, table, options)) {
+  for await (const found of inputRows) {
     if (found.problem === undefined) add({ line: found.line, row: complete(found.row) });
     else {
       refusals.push({ line: found.line, reason: found.problem });
       for (const option of found.needs ?? []) needs.add(option);
     }
-    if (found.line % 10_000 === 0) terminal.progress(`reading ${file.name}: line ${found.line}`);
+    if (found.line % 10_000 === 0) terminal.progress(`reading ${name}: line ${found.line}`);
   }
   return { rows, refusals, needs };
 }

@@ -1,5 +1,5 @@
 import { parseExactJson } from '../output/exact-numbers.js';
-import { JsonValues, toNumber, ValueProblem, type Reading } from '../output/json-values.js';
+import { JsonValues, refuseDeep, toNumber, ValueProblem, type Reading } from '../output/json-values.js';
 import { fieldsOf, type FieldShape, type Shape, type TableSchema } from '../data/schema.js';
 import { readDate, type DateStyle } from './dates.js';
 import { mark, NULL, unmark } from './formulas.js';
@@ -91,7 +91,7 @@ export class Column {
       case 'boolean':
         return readBoolean(cell);
       case 'date':
-        return readDate(unmark(cell), style);
+        return readDate(unmark(cell), style, this);
       case 'bytes':
         return this.#values.fromJson(unmark(cell));
       default:
@@ -107,7 +107,10 @@ export class Column {
   }
 
   #readOther(text: string, style: CellStyle): unknown {
-    return this.#isPlain && BEGINS_WITH_DAY.test(text) ? readDate(text, style) : this.#values.fromJson(readJson(text));
+    if (this.#isPlain && BEGINS_WITH_DAY.test(text)) return readDate(text, style, this);
+    const json = readJson(text);
+    refuseDeep(json);
+    return this.#values.fromJson(json);
   }
 
   #isEmptyOnly(meaning: Empty): boolean {
@@ -164,7 +167,7 @@ function readJson(cell: string): unknown {
 export function readingOf(style: DateStyle & Omit<NumberStyle, 'separator'>): Reading {
   const numberStyle = { decimal: style.decimal, separator: '' };
   return {
-    readDate: (text) => readDate(text, style),
+    readDate: (text, field) => readDate(text, style, field),
     readNumber: (text) => readNumber(text, numberStyle),
     round: style.round === true,
   };

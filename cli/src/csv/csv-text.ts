@@ -8,7 +8,12 @@ import { mark } from './formulas.js';
  * only the line break that ends records.
  */
 export function csvOf(lines: readonly (readonly string[])[]): string {
-  return stringify([...lines], { record_delimiter: 'windows', quoted_match: /^\s|\s$|[\r\n]/ });
+  return stringify(lines.map(withoutLeadingMinus), { record_delimiter: 'windows', quoted_match: /^\s|\s$|[\r\n]/ });
+}
+
+/** To a spreadsheet that does not split at commas, a line that begins with a negative number is one formula. */
+function withoutLeadingMinus(cells: readonly string[]): readonly string[] {
+  return cells.length > 1 && cells[0]!.startsWith('-') ? cells.with(0, ` ${cells[0]!}`) : cells;
 }
 
 /** The first line of an exported table. */

@@ -8,6 +8,8 @@ export interface DateStyle {
   readonly zone?: string | undefined;
   /** Whether times and numbers may lose digits that cannot be stored. */
   readonly round?: boolean | undefined;
+  /** For each field of a file, the first date that has shown an order of day and month. `readDate` adds to it. */
+  readonly firstDates?: Map<object, Parts> | undefined;
 }
 
 // PostgreSQL leaves out the minutes of an offset if they are 0, and adds seconds for old local times ("Date/Time
@@ -29,7 +31,7 @@ const MONTHS = 'january february march april may june july august september octo
 type Parts = Readonly<Record<string, string | undefined>>;
 
 /** Reads a date as people, spreadsheets and databases write it. @throws `ValueProblem` */
-export function readDate(given: string, style: DateStyle): Date {
+export function readDate(given: string, style: DateStyle, field?: object): Date {
   const text = given.trim();
   const shown = JSON.stringify(given);
   const parts = partsOf(text);
@@ -45,6 +47,12 @@ export function readDate(given: string, style: DateStyle): Date {
   const needs = new Map<string, string>();
   if (parts['one'] !== undefined && orderOf(parts, style) === undefined)
     needs.set('--dates <dmy|mdy>', 'with the day or the month first: say --dates dmy or --dates mdy');
+  const other = field && contradictedBy(parts, style, field);
+  if (other !== undefined)
+    needs.set(
+      '--dates <dmy|mdy>',
+      `but the earlier ${other} has day and month in the other order: correct one of them`,
+    );
   if (zone === undefined) needs.set('--zone <zone>', 'without a time zone: say --zone UTC, or the zone of the file');
   if (style.round !== true && /[1-9]/.test(fraction.slice(3)))
     needs.set('--round', 'and a date holds only milliseconds: say --round to drop the further digits');
@@ -95,6 +103,16 @@ function monthOf(name: string, shown: string): number {
 function orderOf({ one, two, mark }: Parts, { dates }: DateStyle): DateStyle['dates'] {
   // Dates with points begin with the day wherever they are used (Unicode CLDR, date formats).
   return dates ?? (mark === '.' || Number(one) > 12 || one === two ? 'dmy' : Number(two) > 12 ? 'mdy' : undefined);
+}
+
+/** The first date of a field, if it has day and month in the other order. */
+function contradictedBy(parts: Parts, style: DateStyle, field: object): string | undefined {
+  if (parts['one'] === undefined || Number(parts['one']) === Number(parts['two'])) return undefined;
+  const order = orderOf(parts, style);
+  if (order === undefined || style.firstDates === undefined) return undefined;
+  const first = style.firstDates.get(field) ?? parts;
+  style.firstDates.set(field, first);
+  return orderOf(first, style) === order ? undefined : [first['one'], first['two'], first['year']].join(first['mark']);
 }
 
 const DAY_MS = 86_400_000;

@@ -14,6 +14,8 @@ export interface Header {
   readonly columns: readonly (Column | undefined)[];
   /** Whether there is a space after each separator, which then belongs to no value. */
   readonly isPadded: boolean;
+  /** Whether the file begins as an export of the table does. */
+  readonly isExport?: boolean;
   /** Why the columns do not fit the table, with the remedies. */
   readonly problem?: string;
 }
@@ -35,7 +37,7 @@ export function findHeader(beginning: string, table: readonly Column[], options:
   // Nothing is guessed in an export: its rows can look like a header, and its names like anything else.
   const isDefault = options.columns === undefined && options.map.size === 0 && (options.separator ?? ',') === ',';
   if (isDefault && beginning.startsWith(headerOf(table)))
-    return { separator: ',', skipped: 1, columns: table, isPadded: false };
+    return { separator: ',', skipped: 1, columns: table, isPadded: false, isExport: true };
   // Excel takes the separator from a first line of this form.
   const hint = /^sep=(.)\r?\n?$/m.exec(beginning.split(/(?<=\n|\r(?!\n))/, 1)[0]!)?.[1];
   const separators = options.separator === undefined ? (hint === undefined ? SEPARATORS : [hint]) : [options.separator];
@@ -45,10 +47,36 @@ export function findHeader(beginning: string, table: readonly Column[], options:
       ? headersIn(records, separator, table, options.map)
       : [withoutHeader(options.columns, separator, table, records)];
   });
-  const best = found.toSorted((a, b) => b.matches - a.matches || b.width - a.width)[0];
+  // The lines after a header are rows, even if one of them would be a better header.
+  const headers = found.filter(({ columns }) => isHeader(columns, table));
+  const last = Math.min(...headers.map(({ skipped }) => skipped));
+  const [best] = found
+    .filter(({ skipped }) => skipped <= last)
+    .sort((a, b) => b.matches - a.matches || b.width - a.width);
   if (best === undefined) throw noHeader(name, beginning, table);
   const problems = problemsOf(best, table);
   return problems.length === 0 ? best : { ...best, problem: `${name} ${problems.join('. It ')}` };
+}
+
+/** A title may have the name of one column. A header has more, or all that the rows need. */
+function isHeader(columns: Header['columns'], table: readonly Column[]): boolean {
+  const named = table.filter((column) => columns.includes(column));
+  return named.length > 1 || table.every((column) => !column.isRequired || named.includes(column));
+}
+
+/** The columns of a record that has the names of several columns: of all that rows need, or without other text. */
+export function namedColumns(
+  cells: readonly string[],
+  table: readonly Column[],
+  map: HeaderOptions['map'],
+): Header['columns'] | undefined {
+  // This runs for every row, and looking up a name is slow.
+  if (cells.slice(0, 2).every((cell) => columnFor(cell, table, map) === undefined)) return undefined;
+  const found = cells.map((cell) => columnFor(cell, table, map));
+  const hasOnlyNames = cells.every((cell, i) => found[i] !== undefined || cell.trim() === '');
+  const hasRequired = table.every((column) => !column.isRequired || found.includes(column));
+  if (table.filter((column) => found.includes(column)).length < 2 || !(hasOnlyNames || hasRequired)) return undefined;
+  return found.map((column) => (column === 'left out' ? undefined : column));
 }
 
 interface Candidate extends Header {
@@ -63,11 +91,13 @@ function recordsOf(beginning: string, separator: string): readonly (readonly str
     return parse(beginning, { ...csvOptions(separator), to: RECORDS_SEARCHED });
   } catch {
     // A quote that is not closed in this part of the file, or with this separator.
-    return parse(beginning, { ...csvOptions(separator), quote: null, to: RECORDS_SEARCHED });
+    const complete: string[][] = parse(beginning, { ...csvOptions(separator), skip_records_with_error: true });
+    const lines: string[][] = parse(beginning, { ...csvOptions(separator), quote: null, to: RECORDS_SEARCHED });
+    return [...complete, ...lines.slice(complete.length)];
   }
 }
 
-/** How the CSV library reads any file: lines may end in any way, and have any number of cells. */
+/** How the CSV library reads any file. A title can have any cells and quotes, so those of rows are checked later. */
 export function csvOptions(separator: string) {
   return {
     delimiter: separator,
@@ -124,8 +154,16 @@ function columnFor(cell: string, table: readonly Column[], map: HeaderOptions['m
   const name = mapped ?? text;
   const exact = table.find((column) => column.name === name);
   if (exact !== undefined || name === '') return exact;
-  const similar = table.filter((column) => simplified(column.name) === simplified(name));
+  const simple = simplified(name);
+  const similar = table.filter((column) => simpleNameOf(column) === simple);
   return similar.length === 1 ? similar[0] : undefined;
+}
+
+const simpleNames = new WeakMap<Column, string>();
+
+function simpleNameOf(column: Column): string {
+  if (!simpleNames.has(column)) simpleNames.set(column, simplified(column.name));
+  return simpleNames.get(column)!;
 }
 
 /** People write `Due date` for the field `dueDate`. */

@@ -1,21 +1,18 @@
-import { Readable } from 'node:stream';
-import { pipeline } from 'node:stream/promises';
-
-import { CsvError, parse, type CastingContext } from 'csv-parse';
-
 import { columnsOf, readingOf, type CellStyle, type Column } from '../csv/columns.js';
 import { decimalMarkOf, isAmbiguous } from '../csv/numbers.js';
 import { EXIT, Failure } from '../failure.js';
 import { ValueProblem } from '../output/json-values.js';
 import type { TableSchema } from '../data/schema.js';
 import { optionsAdvice } from './advice.js';
-import { csvOptions, findHeader, type Header, type HeaderOptions } from './csv-header.js';
+import { findHeader, namedColumns, type Header, type HeaderOptions } from './csv-header.js';
+import { invalidCsv, recordsIn, textOf, type Cell, type CsvRecord } from './csv-records.js';
 import { beginningOf, type InputFile } from './input-file.js';
 import type { InputRow } from './input-rows.js';
 
 export interface CsvStyle extends Omit<CellStyle, 'separator'>, HeaderOptions {
   /** Whether spaces at the ends of a text belong to it. */
   readonly spaces?: 'keep' | 'trim' | undefined;
+  readonly lengthMax: number;
 }
 
 /** Enough for a title, a header and a few rows. */
@@ -24,22 +21,13 @@ const BEGINNING_LENGTH = 2 ** 16;
 /** After a header that does not fit, this many lines are still read, to name the options that they need. */
 const LINES_PREVIEWED = 1000;
 
-/** A cell without quotes that begins or ends with a space. */
-class SpacedCell {
-  readonly text: string;
-
-  constructor(text: string) {
-    this.text = text;
-  }
-}
-
-type Cell = string | SpacedCell;
+const STRAY_QUOTE = 'has a stray quote: put the whole cell in quotes, and double the quotes within it';
 
 /** Reads the rows of a CSV file. */
 export async function* csvRows(file: InputFile, table: TableSchema, style: CsvStyle): AsyncGenerator<InputRow> {
   const columns = columnsOf(table, readingOf(style));
   const header = findHeader(await beginningOf(file.text(), BEGINNING_LENGTH), columns, style, file.name);
-  const rows = rowsAfter(header, file, style);
+  const rows = rowsIn(file, header, columns, style);
   if (header.problem === undefined) return yield* rows;
   const needs = new Set<string>();
   try {
@@ -54,76 +42,68 @@ export async function* csvRows(file: InputFile, table: TableSchema, style: CsvSt
   throw new Failure(EXIT.usage, header.problem + optionsAdvice(needs));
 }
 
-async function* rowsAfter(header: Header, file: InputFile, style: CsvStyle): AsyncGenerator<InputRow, void> {
+async function* rowsIn(
+  file: InputFile,
+  header: Header,
+  table: readonly Column[],
+  style: CsvStyle,
+): AsyncGenerator<InputRow, void> {
   const reader = new RowReader(header, style);
-  let done = header.skipped;
+  const options = { separator: header.separator, lengthMax: style.lengthMax, skipsSpaces: reader.trims };
+  let done = 0;
   // It takes the CSV library three times as long to tell which cells have quotes, and few files need to know.
   for (const hasQuotes of [false, true]) {
     let index = 0;
-    let line = 1;
-    for await (const record of records(file, header.separator, hasQuotes)) {
-      if (index++ >= done) {
-        if (!hasQuotes && reader.needsQuotes(record)) break;
-        done = index;
-        if (reader.needsDecimalMarks(record)) reader.decimalMarks = await decimalMarksIn(file, header);
-        if (!reader.isBlank(record)) yield reader.rowOf(record, line);
-      }
-      line += linesIn(record);
+    for await (const record of recordsIn(file, options, hasQuotes)) {
+      if (++index <= done) continue;
+      const { cells, line, lastLine, hasStrayQuote } = record;
+      if (hasStrayQuote && lastLine > line) throw invalidCsv(file, line, STRAY_QUOTE);
+      if (index > header.skipped && !hasQuotes && reader.needsQuotes(cells)) break;
+      done = index;
+      if (index < header.skipped && reader.couldBeRow(cells))
+        yield { line, problem: 'could be a row, but is above the header: move it below, or remove it' };
+      if (index <= header.skipped || reader.isBlank(cells)) continue;
+      if (reader.needsSurvey(cells)) reader.survey = await surveyOf(recordsIn(file, options), header);
+      const names = header.isExport === true ? undefined : namedColumns(cells.map(textOf), table, style.map);
+      if (names?.some((column, i) => i < header.columns.length && column !== header.columns[i]) === true)
+        throw invalidCsv(file, line, 'is a second header, with other columns: import each part as a file of its own');
+      if (names !== undefined) yield { line, problem: 'is a second header: remove it' };
+      else yield hasStrayQuote ? { line, problem: STRAY_QUOTE } : reader.rowOf(record);
     }
     if (index === done) return;
   }
 }
 
-async function* records(file: InputFile, separator: string, hasQuotes: boolean): AsyncGenerator<readonly Cell[]> {
-  const cast = (text: string, { quoting }: CastingContext): Cell =>
-    quoting || text === text.trim() ? text : new SpacedCell(text);
-  const parser = parse({ ...csvOptions(separator), ...(hasQuotes && { cast }) });
-  // The loop gets the error.
-  pipeline(Readable.from(file.text()), parser).catch(() => undefined);
-  try {
-    for await (const found of parser) yield found as readonly Cell[];
-  } catch (error) {
-    if (!(error instanceof CsvError)) throw error;
-    throw new Failure(EXIT.usage, `${file.name} is not valid CSV: ${error.message}`);
-  }
+/** What only all rows together can tell. It takes a pass over the file, which few files need. */
+interface Survey {
+  /** For each column, the decimal mark that its numbers show, if they all show the same. */
+  readonly decimalMarks: readonly CellStyle['decimal'][];
+  /** The number of cells in the shortest row that lacks none. Some programs end every row with a separator. */
+  readonly width: number;
 }
 
-/** For each column of a file, the decimal mark that its numbers show, if they all show the same. */
-async function decimalMarksIn(file: InputFile, header: Header): Promise<readonly CellStyle['decimal'][]> {
+async function surveyOf(records: AsyncIterable<CsvRecord>, header: Header): Promise<Survey> {
   const found = header.columns.map(() => new Set<CellStyle['decimal']>());
+  let width = Infinity;
   let index = 0;
-  for await (const record of records(file, header.separator, false)) {
-    if (index++ < header.skipped) continue;
+  for await (const { cells } of records) {
+    if (index++ < header.skipped || cells.length < header.columns.length) continue;
+    if (cells.some((cell) => cell !== '')) width = Math.min(width, cells.length);
     for (const [i, column] of header.columns.entries()) {
-      const mark = isNumeric(column) ? decimalMarkOf(textOf(record[i] ?? '')) : undefined;
+      const mark = isNumeric(column) ? decimalMarkOf(textOf(cells[i]!)) : undefined;
       if (mark !== undefined) found[i]!.add(mark);
     }
   }
-  return found.map((marks) => (marks.size === 1 ? [...marks][0] : undefined));
+  return { decimalMarks: found.map((marks) => (marks.size === 1 ? [...marks][0] : undefined)), width };
 }
 
 function isNumeric(column: Column | undefined): boolean {
   return column?.kind === 'number' || column?.kind === 'bigint';
 }
 
-function textOf(cell: Cell): string {
-  return typeof cell === 'string' ? cell : cell.text;
-}
-
-/** A record has a line for each line break within its cells, and one more. */
-function linesIn(record: readonly Cell[]): number {
-  let lines = 1;
-  for (const cell of record) {
-    const text = textOf(cell);
-    if (text.includes('\n') || text.includes('\r')) lines += text.split(/\r\n|\r|\n/).length - 1;
-  }
-  return lines;
-}
-
 /** Converts records to rows. */
 class RowReader {
-  /** The decimal mark of each column. Finding them takes a pass over the file, which few files need. */
-  decimalMarks: readonly CellStyle['decimal'][] | undefined;
+  survey: Survey | undefined;
   readonly #columns: readonly (Column | undefined)[];
   readonly #style: CellStyle;
   readonly #spaces: CsvStyle['spaces'];
@@ -134,6 +114,10 @@ class RowReader {
     this.#spaces = style.spaces ?? (isPadded ? 'trim' : undefined);
   }
 
+  get trims(): boolean {
+    return this.#spaces === 'trim';
+  }
+
   /** Whether spaces belong to a text only if it is in quotes. */
   needsQuotes(record: readonly Cell[]): boolean {
     if (this.#spaces === 'trim') return false;
@@ -141,8 +125,18 @@ class RowReader {
     return record.some((cell, i) => this.#columns[i]?.kind === 'text' && textOf(cell).trim() !== cell);
   }
 
-  needsDecimalMarks(record: readonly Cell[]): boolean {
-    return this.decimalMarks === undefined && record.some((cell, i) => this.#isAmbiguous(textOf(cell), i));
+  needsSurvey(record: readonly Cell[]): boolean {
+    if (this.survey !== undefined) return false;
+    return record.length > this.#columns.length || record.some((cell, i) => this.#isAmbiguous(textOf(cell), i));
+  }
+
+  /** Whether a record above the header is more than a title: it has several values, and each fits its column. */
+  couldBeRow(record: readonly Cell[]): boolean {
+    const filled = record.filter((cell) => textOf(cell).trim() !== '');
+    if (record.length !== this.#columns.length || filled.length < 2) return false;
+    return this.#read(record, { ...this.#style, firstDates: undefined }).problems.every(
+      ({ needs }) => needs.length > 0,
+    );
   }
 
   /** Whether a record is blank. Quoted spaces count as text, which can be a key. */
@@ -153,17 +147,31 @@ class RowReader {
     });
   }
 
-  rowOf(record: readonly Cell[], line: number): InputRow {
+  rowOf({ cells, line, lastLine }: CsvRecord): InputRow {
     const width = this.#columns.length;
-    if (record.length > width && record.slice(width).some((cell) => textOf(cell).trim() !== ''))
-      return { line, problem: `has ${record.length} cells, and the header ${width}` };
+    const isPadded =
+      cells.length === this.survey?.width && cells.slice(width).every((cell) => textOf(cell).trim() === '');
+    if (cells.length !== width && !isPadded) {
+      const end = lastLine > line ? `. Its quotes end in line ${lastLine}` : '';
+      return {
+        line,
+        problem: `has ${cells.length} ${cells.length === 1 ? 'cell' : 'cells'}, and the header ${width}${end}`,
+      };
+    }
+    const { row, problems } = this.#read(cells, this.#style);
+    if (problems.length === 0) return { line, row };
+    const problem = problems.map(({ path, message }) => `${path} ${message}`).join('. ');
+    return { line, problem, needs: problems.flatMap(({ needs }) => needs) };
+  }
+
+  #read(record: readonly Cell[], given: CellStyle) {
     const row: Record<string, unknown> = {};
     const problems: ValueProblem[] = [];
     for (const [i, column] of this.#columns.entries()) {
       if (column === undefined) continue;
       try {
-        const text = this.#trimmed(record[i] ?? '', column);
-        const style = this.#isAmbiguous(text, i) ? { ...this.#style, decimal: this.decimalMarks?.[i] } : this.#style;
+        const text = this.#trimmed(record[i]!, column);
+        const style = this.#isAmbiguous(text, i) ? { ...given, decimal: this.survey?.decimalMarks[i] } : given;
         const value = column.read(text, style);
         if (value !== undefined) row[column.name] = value;
       } catch (error) {
@@ -171,9 +179,7 @@ class RowReader {
         problems.push(error.within(column.name));
       }
     }
-    if (problems.length === 0) return { line, row };
-    const problem = problems.map(({ path, message }) => `${path} ${message}`).join('. ');
-    return { line, problem, needs: problems.flatMap(({ needs }) => needs) };
+    return { row, problems };
   }
 
   #isAmbiguous(text: string, column: number): boolean {

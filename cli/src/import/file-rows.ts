@@ -4,7 +4,7 @@ import type { TableSchema } from '../data/schema.js';
 import { avroRows } from './avro-rows.js';
 import { csvRows } from './csv-rows.js';
 import { beginningOf, type AvroFile, type InputFile } from './input-file.js';
-import type { InputRow } from './input-rows.js';
+import { lineLengthMax, type InputRow } from './input-rows.js';
 import { jsonRows } from './json-rows.js';
 import type { ReadingOptions } from './reading-options.js';
 
@@ -13,11 +13,13 @@ export async function rowsOf(
   file: InputFile | AvroFile,
   table: TableSchema,
   options: ReadingOptions,
+  rowBytesMax?: number,
 ): Promise<AsyncIterable<InputRow>> {
   if ('bytes' in file) return avroRows(file, table, options);
   const { format = await formatOf(file) } = options;
-  if (format === 'json' || format === 'ndjson') return jsonRows(file, table, options);
-  return csvRows(file, table, format === 'tsv' ? { separator: '\t', ...options } : options);
+  const style = { ...options, lengthMax: lineLengthMax(rowBytesMax), firstDates: new Map() };
+  if (format === 'json' || format === 'ndjson') return jsonRows(file, table, style);
+  return csvRows(file, table, format === 'tsv' ? { separator: '\t', ...style } : style);
 }
 
 async function formatOf(file: InputFile): Promise<'csv' | 'json'> {

@@ -8,11 +8,9 @@ import { EXIT, Failure } from '../failure.js';
 
 type Bytes = AsyncIterable<Uint8Array>;
 
-/** A text file that has been read once, to know its encoding. */
 export interface InputFile {
   readonly name: string;
-  readonly encoding: string;
-  /** The file's text, in pieces, without the byte order mark. */
+  /** The file's text, in pieces, without the byte order mark. @throws `Failure` at bytes that are no text */
   text(): AsyncGenerator<string, void, undefined>;
 }
 
@@ -22,7 +20,6 @@ export interface AvroFile {
   bytes(): Bytes;
 }
 
-const BEGINNING_BYTES = 4096;
 const WORKBOOK = [0x50, 0x4b, 0x03, 0x04];
 
 /**
@@ -38,45 +35,35 @@ export async function openInput(
 ): Promise<InputFile | AvroFile> {
   const bytes = path === '-' ? await collected(input) : (): Bytes => createReadStream(path);
   const name = path === '-' ? 'standard input' : path;
-  let found = encoding;
-  let check: TextDecoder | undefined;
-  let lines = 1;
-  try {
-    const isNamedAvro = format === undefined ? /\.avro$/i.test(path) : format === 'avro';
-    if ((await beginsAsAvro(bytes())) || isNamedAvro) return { name, bytes };
-    for await (const chunk of bytes()) {
-      if (found === undefined) refuseWorkbook(chunk, name);
-      found ??= encodingOf(chunk);
-      check ??= decoderFor(found);
-      check.decode(chunk, { stream: true });
-      lines += chunk.filter((byte) => byte === 0x0a).length;
-    }
-    check?.decode();
-  } catch (error) {
-    if (error instanceof Failure) throw error;
-    if (!(error instanceof TypeError)) throw unreadable(name, error);
-    throw new Failure(
-      EXIT.usage,
-      `${name} is not ${found?.toUpperCase()}, near line ${lines}: ${encodingAdvice(encoding)}`,
-    );
-  }
-  const known = found ?? 'utf-8';
-  return { name, encoding: known, text: () => decoded(bytes(), known) };
+  const beginning = await firstBytes(bytes()).catch((error: unknown) => {
+    throw unreadable(name, error);
+  });
+  const beginsWith = (magic: Iterable<number>): boolean => [...magic].every((byte, i) => beginning[i] === byte);
+  const isNamedAvro = format === undefined ? /\.avro$/i.test(path) : format === 'avro';
+  if (beginsWith(MAGIC) || isNamedAvro) return { name, bytes };
+  if (beginsWith(WORKBOOK))
+    throw new Failure(EXIT.usage, `${name} is a workbook or an archive: save the sheet as CSV (UTF-8)`);
+  const file = { name, text: () => decoded(bytes(), encoding ?? 'utf-8', name) };
+  // Other decoders accept most of UTF-16, and return a NUL beside each letter.
+  if (/^.{0,3}\0.\0/s.test(await beginningOf(file.text(), 6))) throw notText(name, encoding ?? 'utf-8', 1);
+  return file;
 }
 
-async function beginsAsAvro(bytes: Bytes): Promise<boolean> {
+async function firstBytes(bytes: Bytes): Promise<readonly number[]> {
   const beginning: number[] = [];
   for await (const chunk of bytes) {
     beginning.push(...chunk.subarray(0, MAGIC.length));
     if (beginning.length >= MAGIC.length) break;
   }
-  return MAGIC.every((byte, i) => beginning[i] === byte);
+  return beginning;
 }
 
-function encodingAdvice(given: string | undefined): string {
-  return given === undefined
-    ? 'say --encoding windows-1252 if a Windows program in Western Europe or America wrote it, or the name of another'
-    : 'say another --encoding, or leave it out';
+function notText(name: string, encoding: string, line: number): Failure {
+  return new Failure(
+    EXIT.usage,
+    `${name} is not ${encoding.toUpperCase()}, near line ${line}: say --encoding with the file's encoding, such as ` +
+      'windows-1252, or utf-16le for the "Unicode text" of Windows',
+  );
 }
 
 function unreadable(name: string, error: unknown): Failure {
@@ -85,25 +72,6 @@ function unreadable(name: string, error: unknown): Failure {
     EXIT.usage,
     isMissing ? `${name} does not exist` : `cannot read ${name}: ${(error as Error).message}`,
   );
-}
-
-function refuseWorkbook(chunk: Uint8Array, name: string): void {
-  if (!WORKBOOK.every((byte, i) => chunk[i] === byte)) return;
-  throw new Failure(EXIT.usage, `${name} is a workbook or an archive: save the sheet as CSV (UTF-8)`);
-}
-
-/** Detects the encoding by the byte order mark. Without one, ASCII letters in UTF-16 show as alternating zeros. */
-function encodingOf(chunk: Uint8Array): string {
-  if (chunk[0] === 0xff && chunk[1] === 0xfe) return 'utf-16le';
-  if (chunk[0] === 0xfe && chunk[1] === 0xff) return 'utf-16be';
-  // Rows in UTF-8 can have zeros, too, but not the names of their fields.
-  const lineEnd = chunk.indexOf(0x0a);
-  if (lineEnd !== -1 && !chunk.subarray(0, Math.max(lineEnd, 2)).includes(0)) return 'utf-8';
-  const zeros = [0, 0];
-  for (const [i, byte] of chunk.subarray(0, BEGINNING_BYTES).entries()) if (byte === 0) zeros[i % 2]!++;
-  const most = Math.min(chunk.length, BEGINNING_BYTES) / 4;
-  if (zeros[1]! > most) return 'utf-16le';
-  return zeros[0]! > most ? 'utf-16be' : 'utf-8';
 }
 
 function decoderFor(encoding: string): TextDecoder {
@@ -117,10 +85,25 @@ function decoderFor(encoding: string): TextDecoder {
   }
 }
 
-async function* decoded(bytes: Bytes, encoding: string): AsyncGenerator<string, void, undefined> {
+async function* decoded(bytes: Bytes, encoding: string, name: string): AsyncGenerator<string, void, undefined> {
   const decoder = decoderFor(encoding);
-  for await (const chunk of bytes) yield decoder.decode(chunk, { stream: true });
-  yield decoder.decode();
+  let line = 1;
+  const decode = (chunk?: Uint8Array): string => {
+    try {
+      return decoder.decode(chunk, { stream: chunk !== undefined });
+    } catch {
+      // The error has no position. A later chunk can begin with the rest of a character.
+      const replaced = new TextDecoder(encoding).decode(chunk);
+      const [valid] = replaced.split(line === 1 ? '\ufffd' : /(?<=.{3})\ufffd/s, 1);
+      throw notText(name, encoding, line + valid!.split('\n').length - 1);
+    }
+  };
+  for await (const chunk of bytes) {
+    const piece = decode(chunk);
+    line += piece.split('\n').length - 1;
+    yield piece;
+  }
+  yield decode();
 }
 
 async function collected(input: Bytes): Promise<() => Bytes> {

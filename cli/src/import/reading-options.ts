@@ -32,7 +32,7 @@ export function addReadingOptions(command: Command): void {
         'avro',
       ]),
     )
-    .option('--encoding <name>', 'such as windows-1252; UTF-8 and UTF-16 are recognised')
+    .option('--encoding <name>', 'such as windows-1252 or utf-16le; by default, UTF-8')
     .option('--separator <character>', 'what separates the columns; by default, found in the file')
     .option('--columns <fields>', 'the fields of the columns, in a file without a header: id,title,due', (text) =>
       text.split(','),

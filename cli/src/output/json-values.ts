@@ -1,4 +1,4 @@
-import { namedShapes } from 'memoir/internal';
+import { DEPTH_MAX, namedShapes } from 'memoir/internal';
 
 import type { FieldShape, Row, Shape } from '../data/schema.js';
 import { keepsItsDigits, LongNumber } from './exact-numbers.js';
@@ -27,7 +27,8 @@ export class ValueProblem extends Error {
 
 /** How values are read from text. */
 export interface Reading {
-  readonly readDate: (text: string) => Date;
+  /** @param field stands for the field, whose dates all have one order of day and month */
+  readonly readDate: (text: string, field?: object) => Date;
   /** Rewrites a number that was given as text in the notation of JavaScript. */
   readonly readNumber: (text: string) => string;
   /** Whether a number may lose digits. */
@@ -76,6 +77,14 @@ export class JsonValues {
   }
 }
 
+/** Refuses JSON that no row can hold, before it overflows the stack. @throws `ValueProblem` */
+export function refuseDeep(json: unknown, depth = 0): void {
+  if (!isObject(json) || json instanceof LongNumber) return;
+  // The last level can be that of `{ "$date": … }`.
+  if (depth > DEPTH_MAX) throw new ValueProblem(`is nested deeper than ${DEPTH_MAX}`);
+  for (const part of Object.values(json)) refuseDeep(part, depth + 1);
+}
+
 function encode(shape: Shape, value: unknown, context: Context): unknown {
   switch (shape.kind) {
     case 'ref':
@@ -106,7 +115,7 @@ function decode(shape: Shape, json: unknown, context: Context): unknown {
     case 'ref':
       return decode(context.types.get(shape.name)!, json, context);
     case 'date':
-      return typeof json === 'string' ? context.readDate(json) : json;
+      return typeof json === 'string' ? context.readDate(json, shape) : json;
     case 'bytes':
       return typeof json === 'string' ? readBytes(json) : json;
     case 'bigint':

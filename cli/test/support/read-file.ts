@@ -8,6 +8,9 @@ import { addReadingOptions, type ReadingOptions } from '../../src/import/reading
 import { parseSchema, type TableSchema } from '../../src/data/schema.js';
 import { tables } from './task-store.js';
 
+/** As in a stream of a file. */
+export const CHUNK_BYTES = 2 ** 16;
+
 const tasks = parseSchema(describeSchema({ tables })).tables.find(({ name }) => name === 'tasks')!;
 
 /** What `import` reads of a file for the table of tasks, under options of its command line. */
@@ -24,7 +27,8 @@ export async function readRows(
   command.exitOverride().parse([...options], { from: 'user' });
   const reading = command.opts<ReadingOptions>();
   async function* input(): AsyncGenerator<Uint8Array> {
-    yield await Promise.resolve(Buffer.from(content));
+    const bytes = await Promise.resolve(Buffer.from(content));
+    for (let at = 0; at < bytes.length; at += CHUNK_BYTES) yield bytes.subarray(at, at + CHUNK_BYTES);
   }
   const file = await openInput('-', reading.encoding, input(), reading.format);
   const rows: InputRow[] = [];

@@ -1,0 +1,139 @@
+import fc from 'fast-check';
+import * as t from 'io-ts';
+import { date, describeSchema, table } from 'memoir';
+import { describe, expect, it } from 'vitest';
+
+import { runs } from '../../test/support/setup/runs.js';
+import { columnsOf } from '../src/csv/columns.js';
+import { csvOf, headerOf } from '../src/csv/csv-text.js';
+import { parseSchema } from '../src/data/schema.js';
+import { CHUNK_BYTES, readRows } from './support/read-file.js';
+
+function schemaOf(fields: t.Props, optional: t.Props = {}) {
+  const rows = table(t.intersection([t.type({ id: t.string, ...fields }), t.partial(optional)]), { primaryKey: 'id' });
+  return parseSchema(describeSchema({ tables: { rows } })).tables[0]!;
+}
+
+const people = schemaOf({ name: t.string }, { city: t.string });
+const invoices = schemaOf({}, { due: date, paid: date, any: t.unknown });
+
+/** The values of each row, or the line and its problem. */
+async function read(content: string, schema = people, ...options: string[]): Promise<string[]> {
+  const rows = await readRows(schema, content, '--zone', 'UTC', '--empty', 'absent', ...options);
+  return rows.map((one) =>
+    one.problem === undefined ? Object.values(one.row).join('|') : `line ${one.line} ${one.problem}`,
+  );
+}
+
+const refused = (start: string) => expect.stringMatching(new RegExp(`^line ${start}`)) as string;
+
+describe.each(['\n', '\r\n', '\r'])('a CSV file whose lines end with %j', (end) => {
+  // With a capital, the file does not begin as an export does.
+  const readLines = (text: string) => read(text.replace('id', 'Id').replaceAll('\n', end));
+
+  it.each([
+    ['id,name,city\n1,London\n2,Bob,Leeds\n', [refused('2 has 2 cells, and the header 3'), '2|Bob|Leeds']],
+    ['id,name,city\n1,Ada,York\n2', ['1|Ada|York', refused('3 has 1 cell,')]],
+    ['id,name,city\n1,Smith,Ada,\n2,Bob,\n', [refused('2 has 4 cells'), '2|Bob']],
+    ['id,name,city\n1,"Ada\n2,Bob,York"\n', [refused('2 has 2 cells.*end in line 3')]],
+    ['id,name\n1,"Big" stand\n2,Lamp\n', [refused('2 has a stray quote'), '2|Lamp']],
+    ['id,name\n1,Ada\nid,name,city\n4,Dee,York\n', ['1|Ada', refused('3 is a second header'), refused('4 has 3')]],
+    ['id,name\n1,Ada\nID,Name\n2,Bob\n', ['1|Ada', refused('3 is a second header'), '2|Bob']],
+    ['1,Ada\nid,name\n2,Bob\n', [refused('1 could be a row'), '2|Bob']],
+  ])('has the wrong lines of %j refused', async (text, expected) => {
+    expect(await readLines(text)).toEqual(expected);
+  });
+
+  it.each([
+    ['id,name\n1,"Big stand\n2,Cable\n4,27" screen\n5,Lamp\n', 'line 2 has a stray quote'],
+    ['id,name\n1,"a\nb"\n2,"Cable\n3,Lamp\n', 'line 4 has a quote that is never closed'],
+    ['id,name\n1,Ada\nname,id\nBob,2\n', 'line 3 is a second header, with other columns'],
+    ['id,name,city\n1,Ada,York\nzip,id,name\n9,2,Bob\n', 'line 3 is a second header, with other columns'],
+    ['id,name,zip\n1,Ada,9\nid,name,city\n2,Bob,York\n', 'has the column zip'],
+  ])('is refused as a whole for %j', async (text, message) => {
+    await expect(readLines(text)).rejects.toThrow(message);
+  });
+
+  it.each([
+    ['id,name\n1,27" screen\n2,"""Big"" stand"\n', ['1|27" screen', '2|"Big" stand']],
+    ['id,name\n1,Ada,\n\n2,Bob,\n', ['1|Ada', '2|Bob']],
+    ['id, name\n1, "Smith, Ada"\n', ['1|Smith, Ada']],
+    ['"March" staff,,\nName\nBy Eve, 2026\n\nid,name,city\n1,Ada,York', ['1|Ada|York']],
+    ['id,name\n1,name\nid,id\n', ['1|name', 'id|id']],
+  ])('is read from %j', async (text, expected) => {
+    expect(await readLines(text)).toEqual(expected);
+  });
+});
+
+it('loses no row after a title of two lines, if the text searched for the header ends within quotes', async () => {
+  const rows = await read(`"Staff\nof March"\nid,name\n1,Ada\n2,"${'x'.repeat(1e5)}"\n`);
+  expect(rows.map((row) => row.slice(0, 5))).toEqual(['1|Ada', '2|xxx']);
+});
+
+it('reads the characters in which Windows-1252 differs from Latin-1', async () => {
+  const rows = await readRows(people, Buffer.from('id,name\n1,\x80', 'latin1'), '--encoding', 'windows-1252');
+  expect(rows).toMatchObject([{ row: { name: '€' } }]);
+});
+
+describe('the dates of a field', () => {
+  it.each([
+    ['03/25/2026', '03.04.2026'],
+    ['03/25/2026', '26/03/2026'],
+    ['03.04.2026', '03/25/2026'],
+  ])('are not read in two orders: %s, %s', async (first, second) => {
+    const json = [first, second].map((due) => JSON.stringify({ id: '1', due }));
+    for (const content of [`id,due\n1,${first}\n2,${second}`, `\n${json.join('\n')}`])
+      expect((await read(content, invoices))[1]).toEqual(refused(`3 due is "${second}", but the earlier ${first}`));
+  });
+
+  it('are independent of other fields, and of dates that show no order', async () => {
+    const rows = await read('id,due,paid\n1,04/04/2026,25.03.2026\n2,03/25/2026,2026-03-01\n', invoices);
+    expect(rows).toEqual([expect.stringMatching(/^1\|/), expect.stringMatching(/^2\|/)]);
+  });
+});
+
+describe('a line', () => {
+  const long = 'x'.repeat(34 * 2 ** 20);
+  const deep = `${'['.repeat(1e5)}${']'.repeat(1e5)}`;
+
+  it('is refused if it is too long', async () => {
+    const rows = await read(`{"id":"1"}\n{"id":"${long}"}\n{"id":"3"}`);
+    expect(rows).toEqual(['1', refused('2 has more than 33554432 characters'), '3']);
+    await expect(read(`id,name\n1,Ada\n2,${long}\n`)).rejects.toThrow('line 3 has more than 33554432 characters');
+  });
+
+  it.each([
+    `{"id":"1"}\n{"id":"2","any":${deep}}`,
+    `{"id":"1"}\n${deep}`,
+    `[{"id":"1"},{"id":"2","\\n":12345678901234567890,"any":${deep}}]`,
+    `id,any\n1,${deep}`,
+  ])('is refused if it is too deep: case %#', async (content) => {
+    expect((await read(content, invoices)).at(-1)).toEqual(refused('2 (any )?is nested deeper than 256'));
+  });
+
+  it('ends once where two chunks share its end', async () => {
+    const first = '{"id":"1"}'.padEnd(CHUNK_BYTES - 1);
+    expect(await read(`${first}\r\n3`)).toEqual(['1', refused('2 is 3')]);
+  });
+});
+
+describe('an export', () => {
+  const notes = schemaOf({ id: t.number, text: t.string });
+  const columns = columnsOf(notes);
+
+  it('has no formula at any separator, and is read back', async () => {
+    const unit = fc.constantFrom(';', '\t', '\n', '\r', '=', '-', '@', '"', "'", "'\u2060", ',', 'x');
+    await fc.assert(
+      fc.asyncProperty(fc.integer(), fc.string({ unit }), async (id, text) => {
+        const csv = headerOf(columns) + csvOf([[columns[0]!.write(id), columns[1]!.write(text)]]);
+        expect(csv.split(/[;\t\r\n]/).filter((cell) => /^"*[=+@-]/.test(cell))).toEqual([]);
+        expect(await readRows(notes, csv)).toEqual([{ line: 2, row: { id, text } }]);
+      }),
+      { numRuns: runs(200), examples: [[1, 'x;=1+1\t"=2\n-3']] },
+    );
+  });
+
+  it('of memoir 0.12 keeps the quotes within its texts', async () => {
+    expect(await read(`id,text\r\n-1,x;'=1;=2\r\n2,"'=a\n'-b"\r\n`, notes)).toEqual(["-1|x;'=1;=2", "2|=a\n'-b"]);
+  });
+});
