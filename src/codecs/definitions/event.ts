@@ -6,6 +6,7 @@ import { isCodec, isObject, type Codec, type TypeOf } from '../values/codec.js';
 import { copyGraph } from '../values/copy-graph.js';
 import { toMemoirError } from '../bytes/value-error.js';
 import { checkAliases, withFieldOptions } from '../schema/field-options.js';
+import { withMemberShapes } from '../values/refined-intersections.js';
 import { normalizer, type Normalize } from '../values/validate-and-copy.js';
 import { personalRules, type PersonalFields, type PersonalRule } from './personal-fields.js';
 import { dataFields } from './row-fields.js';
@@ -142,7 +143,7 @@ export function isCodecEvent(value: Schema): value is Codec {
 
 function schemaOf(path: string, value: unknown): ReadSchema {
   const schema = eventOptions.get(value as object)?.schema ?? readSchema(value as Schema);
-  if (isCodec(schema.codec)) return schema;
+  if (isCodec(schema.codec)) return { ...schema, codec: withMemberShapes(schema.codec) };
   throw invalid(path, `must be an io-ts codec or a Standard Schema of an object, got ${show(value)}`);
 }
 

@@ -8,6 +8,7 @@ import { checkQuota } from './check-quota.js';
 import { checkReferences } from './check-reference.js';
 import { compileIndex, type IndexDefinition } from './index-definition.js';
 import { allowsUndefined } from '../values/codec.js';
+import { withMemberShapes } from '../values/refined-intersections.js';
 import { normalizerOf, type Normalize } from '../values/validate-and-copy.js';
 import { checkField, checkKeyField, isImmutable, rowFields, type RowFields } from './row-fields.js';
 import { shapeOf } from '../shapes/shape-from-codec.js';
@@ -85,8 +86,9 @@ export function plainTable(codec: Schema, options: Pick<AnyOptions, 'primaryKey'
 }
 
 /** Implements `table`, given the result of `readSchema`. */
-export function defineTable({ codec, schema, validate }: ReadSchema, options: AnyOptions): Table {
-  if (!isCodec(codec)) throw invalid('codec', `must be an io-ts codec or a Standard Schema, got ${show(codec)}`);
+export function defineTable({ codec: given, schema, validate }: ReadSchema, options: AnyOptions): Table {
+  if (!isCodec(given)) throw invalid('codec', `must be an io-ts codec or a Standard Schema, got ${show(given)}`);
+  const codec = withMemberShapes(given);
   if (!isObject(options)) throw invalid('options', 'must be { primaryKey, indexes }');
   const fields = rowFields(codec);
   const primaryKey = checkPrimaryKey(options.primaryKey, fields);

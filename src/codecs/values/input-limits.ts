@@ -42,7 +42,14 @@ const INPUT_LIMIT: SizeLimit = {
 };
 
 /** For new input whose size the caller limits. It is measured, and may have any size. */
-export const ANY_SIZE: SizeLimit = { bytes: Infinity, code: 'BatchTooLarge', message: '' };
+const ANY_SIZE: SizeLimit = { bytes: Infinity, code: 'BatchTooLarge', message: '' };
+
+/** The limits for validating a new input of a command, or a value to encode. */
+export function newInputLimits(): TraversalLimits {
+  const limits = limitedTo(ANY_SIZE, 'RowInvalid');
+  limits.isNewInput = true;
+  return limits;
+}
 
 /** The limits of a traversal that refuses invalid data with `code`, and stops at `sizeLimit`. */
 export function limitedTo(sizeLimit: SizeLimit | undefined, code: ErrorCode): TraversalLimits {

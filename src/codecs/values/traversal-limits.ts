@@ -31,6 +31,8 @@ export class TraversalLimits {
   size = 0;
   /** Set only for new input, because stored data may have any size. */
   sizeLimit: SizeLimit | undefined = undefined;
+  /** If true, unknown fields are also refused in a refined intersection, where stored data may have them. */
+  isNewInput = false;
   /** If true, a traversal that copies the value makes read-only Dates, which is faster than locking them later. */
   readOnlyDates = false;
   readonly #code: ErrorCode;

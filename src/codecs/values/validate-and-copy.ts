@@ -5,7 +5,8 @@ import { ValueError, atPath, toMemoirError } from '../bytes/value-error.js';
 import { fieldCopier, type PatchFields } from './field-copier.js';
 import { fieldsOf, type Fields } from './object-fields.js';
 import { copyPlain, isPlainObject, setOwn, toSmallInteger } from './plain-data.js';
-import type { TraversalLimits } from './traversal-limits.js';
+import { withMemberShapes } from './refined-intersections.js';
+import { TraversalLimits } from './traversal-limits.js';
 
 export interface Normalize {
   /**
@@ -83,17 +84,38 @@ function compile(codec: Codec): Normalize {
     case 'FunctionType':
     case 'NeverType':
       throw new ValueError('DefinitionInvalid', `is ${codec.name}, which cannot be stored: use a codec of data`);
+    case 'IntersectionType':
+      return plainIntersection(codec);
     case 'DateType':
     case 'BytesType':
     default:
-      // Without a tag, only `is` can validate: the value, then its plain copy.
-      return (value, limits) => {
-        if (!codec.is(value)) throw mismatch(codec, value);
-        const copy = copyPlain(value, 'RowInvalid', limits);
-        if (!codec.is(copy)) throw mismatch(codec, copy);
-        return copy;
-      };
+      return plainOf(codec);
   }
+}
+
+/** Without a tag, only `is` can validate: the value, then its plain copy. */
+function plainOf(codec: Codec): Normalize {
+  return (value, limits) => {
+    if (!codec.is(value)) throw mismatch(codec, value);
+    const copy = copyPlain(value, 'RowInvalid', limits);
+    if (!codec.is(copy)) throw mismatch(codec, copy);
+    return copy;
+  };
+}
+
+/** An intersection that is stored as plain data. New input must also fit the shapes of its members, if all have one. */
+function plainIntersection(codec: Codec): Normalize {
+  const normalize = plainOf(codec);
+  let shaped: Codec | undefined;
+  return (value, limits) => {
+    const copy = normalize(value, limits);
+    if (!limits.isNewInput) return copy;
+    // Compiled late, so that a member that cannot be compiled does not keep stored data from opening.
+    shaped ??= withMemberShapes(codec);
+    if (shaped !== codec)
+      normalizer(shaped)(copy, Object.assign(new TraversalLimits('RowInvalid'), { isNewInput: true }));
+    return copy;
+  };
 }
 
 /** Validates primitives, which need no copy. */

@@ -1,5 +1,5 @@
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
-import { valueCoder, type ValueCoder } from '../../codecs/schema/value-coder.js';
+import { compileCoder, valueCoder, type StoredValueCoder, type ValueCoder } from '../../codecs/schema/value-coder.js';
 import type { StandardSchema } from '../../codecs/standard-schema/standard-schema.js';
 import type { Codec } from '../../codecs/values/codec.js';
 import { MemoirError, type ErrorFields } from '../../platform/errors.js';
@@ -37,11 +37,11 @@ export class CommandInputCoder {
   readonly decode: (version: number, bytes: Uint8Array) => unknown;
   readonly #name: string;
   readonly #development: boolean;
-  readonly #current: ValueCoder<unknown>;
+  readonly #current: StoredValueCoder;
   /** Like `#current`, but also runs the Standard Schema, if there is one. */
   readonly #proposed: ValueCoder<unknown>;
   /** The coder of each older version, from 1, and the conversion to the next. */
-  readonly #upcasts: readonly { readonly coder: ValueCoder<unknown>; readonly to: (input: never) => unknown }[];
+  readonly #upcasts: readonly { readonly coder: StoredValueCoder; readonly to: (input: never) => unknown }[];
 
   /** @throws `DefinitionInvalid` */
   constructor(name: string, { codec, schema, options }: InputDefinition, encoding: InputEncoding) {
@@ -53,12 +53,12 @@ export class CommandInputCoder {
     this.version = version;
     this.#name = name;
     this.#development = encoding.development;
-    this.#current = valueCoder(codec, encoding.codec);
+    this.#current = compileCoder(codec, encoding.codec);
     this.#proposed = schema === undefined ? this.#current : valueCoder(schema, encoding.codec);
     this.#upcasts = Array.from({ length: version - 1 }, (_, i) => {
       const upcast = upcasts[i + 1];
       if (upcast === undefined) throw invalid(name, `version is ${version}, but there is no upcast from ${i + 1}`);
-      return { coder: valueCoder(upcast.codec, encoding.codec), to: upcast.to };
+      return { coder: compileCoder(upcast.codec, encoding.codec), to: upcast.to };
     });
     const decode = this.#decode.bind(this);
     const fields = { path: `commands.${name}` };
@@ -73,7 +73,7 @@ export class CommandInputCoder {
 
   /** Encodes an input on which the schema has run already. */
   encodeOutput(input: unknown, version: number): Uint8Array {
-    return (version === this.version ? this.#current : this.#upcasts[version - 1]!.coder).encode(input);
+    return (version === this.version ? this.#current : this.#upcasts[version - 1]!.coder).encodeStored(input);
   }
 
   #decode(version: number, bytes: Uint8Array): unknown {
@@ -83,7 +83,7 @@ export class CommandInputCoder {
     const convert = (): unknown => upcasts.reduce<unknown>((input, { to }) => to(input as never), old);
     const input = this.#development ? purely(`an upcast of ${this.#name} from ${version}`, convert) : convert();
     // The round trip validates the converted input, and normalizes it like a newly proposed one.
-    return this.#current.decode(this.#current.encode(input));
+    return this.#current.decode(this.#current.encodeStored(input));
   }
 }
 

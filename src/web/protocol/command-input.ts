@@ -1,7 +1,7 @@
 import { toMemoirError, ValueError } from '../../codecs/bytes/value-error.js';
 import { readSchema } from '../../codecs/standard-schema/read-schema.js';
 import type { Schema } from '../../codecs/standard-schema/standard-types.js';
-import { ANY_SIZE, limitedTo } from '../../codecs/values/input-limits.js';
+import { newInputLimits } from '../../codecs/values/input-limits.js';
 import { normalizerOf } from '../../codecs/values/validate-and-copy.js';
 
 /** Checks an input, and returns a copy as the handler gets it. @throws `RowInvalid`, `UnknownField` with the path */
@@ -12,7 +12,7 @@ export function inputReader(definition: { readonly codec: Schema; readonly schem
   const { codec, validate = normalizerOf(codec) } = readSchema(definition.schema ?? definition.codec);
   return (input) => {
     try {
-      const value = validate(input, limitedTo(ANY_SIZE, 'RowInvalid'));
+      const value = validate(input, newInputLimits());
       if (value === undefined) throw new ValueError('RowInvalid', 'is undefined, which is not data: use null');
       return value;
     } catch (error) {
