@@ -6,6 +6,7 @@ import { expect, it } from 'vitest';
 import { testFolder } from '../../test/support/folders/temporary-folders.js';
 import { memoir, valuesIn } from './support/memoir.js';
 import * as migrated from './support/migrated-store.js';
+import { eraseAsAdvised } from '../../test/support/stores/erase-as-advised.js';
 
 const DAY = 86_400_000;
 const orders = table(t.strict({ id: t.number }), { primaryKey: 'id' });
@@ -104,7 +105,7 @@ it('refuses the states from which an erasure has taken rows, also without the de
   const { tables, projections, projectionPast } = migrated;
   await using store = await openStore({ tables, projections, projectionPast, log: fileLog({ dir, fsync: 'never' }) });
   for (const id of [1, 2]) await store.transact((tx) => tx.orders.insert({ id, customer: 'lovelace', price: 5 }));
-  await store.erase({ table: 'orders', key: 1 }, { allowIncomplete: true });
+  await eraseAsAdvised(store, { table: 'orders', key: 1 });
   expect(() => store.asOf(2).totals).toThrow('incomplete');
   expect(await memoir('rows', dir, 'totals', '--at', '2')).toEqual(refusal('read it at offset 3 or later'));
   expect(await memoir('rows', dir, 'orders', '--at', '2')).toMatchObject({ code: 0, err: '' });
@@ -116,7 +117,7 @@ it('refuses a history from which an erasure has removed a version, also without 
   const { tables, projections } = migrated;
   await using store = await openStore({ tables, projections, log: fileLog({ dir, fsync: 'never' }) });
   for (const id of [1, 2]) await store.transact((tx) => tx.orders.insert({ id, customer: 'lovelace', price: 5 }));
-  await store.erase({ table: 'orders', key: 2 }, { allowIncomplete: true });
+  await eraseAsAdvised(store, { table: 'orders', key: 2 });
   const history = await memoir('history', dir, 'totals', 'lovelace', '--json');
   expect(history).toEqual(refusal('an erasure has removed versions'));
   expect(await memoir('diff', dir, '1', '2', '--table', 'totals')).toEqual(refusal('read it at offset 3 or later'));

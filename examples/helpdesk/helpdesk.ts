@@ -111,13 +111,32 @@ export async function assign(desk: Helpdesk, ticket: number, topicOf: (subject: 
   return result;
 }
 
+/** Decided once, so that `forget` needs no operator. */
+const PLACES = {
+  // The id of an email can contain its sender's address.
+  eraseIn: ['all:ids'],
+  // Other people can use the same words, or quote the customer.
+  keep: [
+    'customers.email',
+    'agents',
+    'tickets',
+    'messages',
+    'claims',
+    'event:TicketOpened',
+    'event:TicketAnswered',
+    'all:ids',
+    'all:meta',
+    'all:streams',
+  ],
+};
+
 /**
  * Forgets a customer who asks for it: the tickets and messages go, too, and every trace in the history, the events and
- * the files.
+ * the files. What others have written about the customer in their own tickets stays.
  */
 export async function forget(desk: Helpdesk, email: string): Promise<void> {
   const customer = desk.now().customers.find('byEmail', email);
-  if (customer !== undefined) await desk.erase({ table: 'customers', key: customer.id });
+  if (customer !== undefined) await desk.erase({ table: 'customers', key: customer.id }, PLACES);
 }
 
 /** The largest number of tickets that were open at the same time, and the batch that opened the last of them. */

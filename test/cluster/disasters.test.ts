@@ -40,7 +40,7 @@ async function eraseUnderLoad(cluster: Cluster): Promise<void> {
   });
   const erasure = cluster.node(await cluster.leader()).call('erase', ADDRESS);
   await timed('an erasure', () => Promise.all([erasure.finally(() => done.abort()), ...writers]));
-  expect(await erasure).toMatchObject({ isComplete: true });
+  expect(await erasure).toMatchObject({ isFound: true });
   expect(await cluster.node('c').call('count', 'kept', 60_000)).toBe(count);
 }
 

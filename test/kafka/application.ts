@@ -55,7 +55,7 @@ export function serveWrites(store: DurableStore<typeof tables & typeof totals.ta
       for (const row of put) tx.prices.put(row);
       if (remove !== undefined) tx.prices.delete(remove);
     });
-    const options = { allowIncomplete: true };
+    const options = { keep: ['prices', 'projection:totals'] };
     if (erase !== undefined) await store.erase({ table: 'prices', key: erase }, options);
     if (eraseNote !== undefined)
       await store.erase({ table: 'prices', key: eraseNote }, { ...options, fields: { note: 'erased' } });

@@ -149,8 +149,8 @@ describe('an erasure', () => {
   it.each([1, 2, 3])('leaves the value in no file, while two stores are open; seed %i', async (seed) => {
     const { file, store, warnings } = await filled(seed);
     const other = await open(file);
-    const { isComplete, offset } = await store.erase(ADA);
-    expect([isComplete, filesWith('ada@example.org', file)]).toEqual([true, []]);
+    const { isFound, offset } = await store.erase(ADA);
+    expect([isFound, filesWith('ada@example.org', file)]).toEqual([true, []]);
     await expect.poll(() => other.store.head).toBe(offset);
     await addUser(other.store, 'bob');
     const reopened = (await open(file)).store;

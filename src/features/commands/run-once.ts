@@ -1,4 +1,6 @@
 import { COMMAND_IDS, OUTCOMES, SESSIONS } from '../../codecs/schema/table-roles.js';
+import { erasedCommandKey } from '../../log/erasure/erased-ids.js';
+import { erasureOffset } from '../../log/system-catalog/erasures.js';
 import type { Meta } from '../../log/batch.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { Transaction } from '../../txn/transaction-types.js';
@@ -114,21 +116,29 @@ function runById(tx: Tx, call: IdCall, run: () => unknown): CallResult {
   const { id, digest, after } = call;
   const user = String(call.user.id);
   const ids = tx[COMMAND_IDS];
-  const first = ids.get([user, id]);
+  const find = (one: string) =>
+    ids.get([user, one]) ?? (hasErased(tx) ? ids.get(erasedCommandKey(user, one)) : undefined);
+  const first = find(id);
   if (first !== undefined)
     return repeated(first.digest === digest || first.digest === ERASED_DIGEST ? first : { refusal: ID_REUSED });
-  if (after !== undefined && !ids.has([user, after])) return EARLY;
+  if (after !== undefined && find(after) === undefined) return EARLY;
 
   const result = outcomeOf(call, run);
   // Entries of 0.12 store every failure.
-  if (!isRemembered(call) && rulesVersionOf(tx) >= 1) return result;
+  if (!isRemembered(call) && openOf(tx).rulesVersion >= 1) return result;
   ids.insert({ user, id, digest, expires: tx.at + call.retentionMs, value: result.value, refusal: result.refusal });
   return result;
 }
 
+/** True if an erasure may have replaced ids by their hashes. Nodes of 0.12 do not look for those. */
+function hasErased(tx: object): boolean {
+  const { rulesVersion, storedSequences } = openOf(tx);
+  return rulesVersion >= 1 && erasureOffset(storedSequences) !== undefined;
+}
+
 /** The transaction may be from another copy of memoir. */
-function rulesVersionOf(tx: object): number {
-  return (tx.constructor as typeof PublicTransaction).openOf(tx as PublicTransaction).rulesVersion;
+function openOf(tx: object): ReturnType<typeof PublicTransaction.openOf> {
+  return (tx.constructor as typeof PublicTransaction).openOf(tx as PublicTransaction);
 }
 
 function outcomeOf({ refusal }: Call | PlainCall, run: () => unknown): CallResult {

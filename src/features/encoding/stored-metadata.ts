@@ -5,7 +5,9 @@ import { NO_EVENTS } from '../../log/format/batch-coder.js';
 import { omittedFrom } from '../../log/format/event-coder.js';
 import { StateHash, tableLabel } from '../../codecs/values/state-hash.js';
 import type { AnyBatch, Meta, RememberedId } from '../../log/batch.js';
+import { erasedId } from '../../log/erasure/erased-ids.js';
 import { hashedSequences } from '../../log/format/dependency-sequences.js';
+import { erasureOffset } from '../../log/system-catalog/erasures.js';
 import { currentProjections } from '../../log/system-catalog/projection-versions.js';
 import { isHashedSequence, isSetting } from '../../log/system-catalog/sequences.js';
 import { streamPrefixesIn } from '../../log/system-catalog/streams.js';
@@ -172,8 +174,15 @@ export class StoredMetadata extends StoreMetadata {
   }
 
   override find(id: string): RememberedId | undefined {
-    const found = this.ids.get(id) ?? this.#generated.get(id) ?? this.#durable?.find(id);
+    const found = this.ids.get(id) ?? this.#generated.get(id) ?? this.#durable?.find(id) ?? this.#findErased(id);
     return found !== undefined && found.offset > this.head - this.idWindow ? found : undefined;
+  }
+
+  /** Only ids from before an erasure can be hashes, so hashing ends when that has left the window. */
+  #findErased(id: string): RememberedId | undefined {
+    if (this.#durable !== undefined) return undefined;
+    const offset = erasureOffset(this.lastValues);
+    return offset !== undefined && offset > this.head - this.idWindow ? this.ids.get(erasedId(id)) : undefined;
   }
 
   /**
@@ -300,16 +309,18 @@ export class StoredMetadata extends StoreMetadata {
    * Erases values from the metadata.
    *
    * @param batch returns a batch without the erased values
-   * @param isGone whether a stream name or a transaction id contains an erased value
+   * @param isGone whether a stream loses its name
+   * @param idOf returns a transaction id, or the hash that replaces it
    */
-  erase(batch: (batch: AnyBatch) => AnyBatch, isGone: (name: string) => boolean): void {
+  erase(batch: (batch: AnyBatch) => AnyBatch, isGone: (name: string) => boolean, idOf: (id: string) => string): void {
     this.newest = this.newest && batch(this.newest);
     if (this.heads instanceof PendingHeads) this.heads.trim();
     else for (const stream of this.streams.keys()) if (isGone(stream)) this.#forget(stream, this.head);
     const ids = [...this.ids.capture()];
-    const gone = ids.filter(({ id }) => isGone(id));
-    if (gone.length > 0) this.ids = new RecentTransactionIds(ids.filter(({ id }) => !isGone(id)));
-    for (const id of gone) this.hash?.replace('id', hashedId(id), undefined);
+    const left = ids.map((one) => ({ ...one, id: idOf(one.id) }));
+    const changed = [...ids.keys()].filter((i) => left[i]!.id !== ids[i]!.id);
+    if (changed.length > 0) this.ids = new RecentTransactionIds(left);
+    for (const i of changed) this.hash?.replace('id', hashedId(ids[i]!), hashedId(left[i]!));
     this.hash?.forgetPast();
   }
 

@@ -3,16 +3,15 @@ import { cloneData } from '../../codecs/values/plain-data.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { LogRewrite, RewrittenFiles } from '../../log/byte-log.js';
 import { guardBatch, batchForCaller } from '../../log/batches/defensive-copies.js';
-import { MemoirError, show } from '../../platform/errors.js';
+import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { watchSubscriptions } from '../subscriptions/subscription-status.js';
 import type { ErasureParts } from './erasure-parts.js';
 import type { ErasureReceipt } from './erasure-types.js';
 import { eraseFromMemory, erasureOf } from './storage/erase-from-memory.js';
 import type { ErasureLog } from './storage/erasure-log.js';
-import { LISTED_MAX } from './findings.js';
-import { openLists, warnOfIncomplete } from './leftovers/completeness.js';
-import { followersInReceipt } from './refolding/followers.js';
+import { refusalError } from './places/found-places.js';
+import { runningFollowers } from './refolding/followers.js';
 import { forEachInSlices, History } from './storage/history.js';
 import { checkErasure, type ErasureRequest } from './targets/plan-erasure.js';
 import { PreparedErasure, type ErasureAttempt } from './prepared-erasure.js';
@@ -24,6 +23,9 @@ const ATTEMPTS = 10;
 
 /** After this many attempts, concurrent writes to other rows are ignored, since they could starve the erasure. */
 const ATTEMPTS_WITH_OTHERS = 3;
+
+/** The number of batches in the `preview` of a dry run. */
+const PREVIEW_MAX = 1000;
 
 /** The copies of data that no store's erasure can reach. */
 const NOT_REACHED = [
@@ -55,6 +57,8 @@ export async function eraseRow(
           : erase(attempt, erasureLog, attempts < ATTEMPTS_WITH_OTHERS));
         if (receipt !== undefined) return receipt;
         if (!projections.wasRebuilt || rebuildsLeft-- <= 0) attempts++;
+        // The history ends at the durable head, so a batch that is still pending would outdate the next attempt too.
+        await parts.committer.waitForPending(false).catch(() => undefined);
       } catch (error) {
         const names = projections.failedBy(error);
         if (names.length === 0) throw isTooLarge(error) ? tooLargeError(request, error) : error;
@@ -77,9 +81,10 @@ async function dryRun(attempt: ErasureAttempt, erasureLog: ErasureLog): Promise<
   };
   const preview: { before: AnyBatch; after: AnyBatch }[] = [];
   const prepared = await PreparedErasure.prepare(attempt, (before, after) => {
-    if (preview.length < LISTED_MAX) preview.push({ before: forCaller(before), after: forCaller(after) });
+    if (preview.length < PREVIEW_MAX) preview.push({ before: forCaller(before), after: forCaller(after) });
   });
   await erasureLog.rehearse(storedErasure(attempt, prepared));
+  refuseIncomplete(attempt, prepared);
   history.close();
   const receipt = receiptOf(attempt, prepared, parts.committer.head + 1, erasureLog.notReached);
   return { ...receipt, at: parts.transactions.now(), files: cloneData(NO_FILES), preview: preview as never };
@@ -91,13 +96,22 @@ async function erase(
   erasureLog: ErasureLog,
   comparesOthers: boolean,
 ): Promise<ErasureReceipt | undefined> {
-  const { parts, request, history } = attempt;
+  const { parts, history } = attempt;
   const prepared = await PreparedErasure.prepare(attempt);
   if (attempt.projections.wasRebuilt) return undefined;
   const { redactor } = prepared;
+  if (prepared.places().open.length > 0) {
+    // The files can have further places, such as dropped fields. Report them all at once, as a dry run does.
+    await erasureLog.rehearse(storedErasure(attempt, prepared));
+    refuseIncomplete(attempt, prepared);
+  }
   const rewrite = await erasureLog.rewrite(storedErasure(attempt, prepared));
-  const step = async (): Promise<Committed | undefined> =>
-    prepared.isCurrent(comparesOthers) ? commit(parts, prepared, erasureLog, rewrite) : undefined;
+  const step = async (): Promise<Committed | undefined> => {
+    if (!prepared.isCurrent(comparesOthers)) return undefined;
+    // This includes the files, and the batches that were written since the search. No other can come before the commit.
+    refuseIncomplete(attempt, prepared);
+    return commit(parts, prepared, erasureLog, rewrite);
+  };
   let committed: Committed | undefined;
   try {
     await forEachInSlices(prepared.catchUp(parts.log.head));
@@ -115,9 +129,12 @@ async function erase(
   } finally {
     end(true);
   }
-  const receipt = { ...receiptOf(attempt, prepared, redactor.last, rewrite?.notReached), at, files: cloneData(files) };
-  if (!request.allowsIncomplete) warnOfIncomplete(parts.settings.warn, request.table.name, receipt);
-  return receipt;
+  return { ...receiptOf(attempt, prepared, redactor.last, rewrite?.notReached), at, files: cloneData(files) };
+}
+
+function refuseIncomplete({ request }: ErasureAttempt, prepared: PreparedErasure): void {
+  const { open } = prepared.places();
+  if (open.length > 0) throw refusalError(request.table.name, open);
 }
 
 interface Committed {
@@ -150,41 +167,33 @@ function storedErasure({ request }: ErasureAttempt, prepared: PreparedErasure): 
 
 function receiptOf(
   { parts, history, projections }: ErasureAttempt,
-  { redactor, cascaded, undeclared, isFound }: PreparedErasure,
+  prepared: PreparedErasure,
   offset: number,
   notReached: readonly string[] = NOT_REACHED,
 ) {
-  const { findings } = redactor;
-  cascaded.report(findings);
-  const followers = followersInReceipt(parts, offset);
-  const lists = {
-    searched: [...projections.searched.map(({ name }) => name), ...followers.searched],
-    unsure: findings.doubts,
-    remaining: cloneData(findings.remaining),
-    undeclared: undeclared.found,
-    undefinedTables: [...redactor.undefinedTables!.searched],
-  };
-  const tables = lists.undefinedTables.map((table) => `the table ${table}, which is not defined here`);
+  const { findings } = prepared.redactor;
+  const followers = runningFollowers(parts).map(
+    ({ name }) => `the background projection ${name}, until it has folded batch ${offset}`,
+  );
   return {
-    isComplete: isFound && openLists(lists).length === 0,
-    isFound,
+    isFound: prepared.isFound,
     offset,
     batches: [...findings.changed].filter((one) => one !== offset).sort((a, b) => a - b),
     refolded: projections.refolded.map(({ name }) => name),
     lostHistory: projections.lostHistory,
-    ...lists,
-    kept: cloneData(findings.kept),
+    searched: prepared.searched,
+    kept: prepared.places().kept,
     historyFrom: history.floor,
     holders: parts.retention.holders().filter((holder) => holder.kind === 'view' && holder.offset < offset),
-    notReached: [...notReached, ...tables, ...followers.notReached, ...watchSubscriptions(parts)()],
+    notReached: [...notReached, ...followers, ...watchSubscriptions(parts)()],
   };
 }
 
-function conflictError({ table, key }: ErasureRequest): MemoirError {
+function conflictError({ table }: ErasureRequest): MemoirError {
   const message =
-    `${table.name} ${show(key)} was changed whenever it was about to be erased, or a projection was rebuilt: ` +
-    'try again later';
-  return new MemoirError('Conflict', message, { table: table.name, key: table.toPrimaryKey(key) });
+    `the row of ${table.name}, or data that belong to it, changed whenever it was about to be erased, or a ` +
+    'projection was rebuilt: try again later';
+  return new MemoirError('Conflict', message, { table: table.name });
 }
 
 function isTooLarge(error: unknown): error is MemoirError {
@@ -192,10 +201,10 @@ function isTooLarge(error: unknown): error is MemoirError {
 }
 
 /** Replaces the error of an oversized transaction, whose advice to split it does not apply to an erasure. */
-function tooLargeError({ table, key }: ErasureRequest, cause: MemoirError): MemoirError {
+function tooLargeError({ table }: ErasureRequest, cause: MemoirError): MemoirError {
   const { limit, actual } = cause;
   const message =
-    `erasing ${table.name} ${show(key)} changes more of the present state than the log, batchChangesMax or ` +
+    `erasing this row of ${table.name} changes more of the current state than the log, batchChangesMax or ` +
     'batchBytesMax allows in one batch. First, in several transactions, delete the rows that go with it, and ' +
     'truncate the streams that are state and have its events';
   const sizes = limit === undefined || actual === undefined ? {} : { limit, actual };

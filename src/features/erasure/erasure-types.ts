@@ -19,68 +19,53 @@ export interface EraseOptions<S extends Tables, N extends keyof S & string> {
    */
   readonly fields?: { readonly [F in keyof RowOf<S[N]>]?: RowOf<S[N]>[F] | undefined };
   /**
-   * Strings to replace in all events, `meta` and transaction ids, even where personal fields are declared or other rows
-   * contain the same string. Default: the old string values of the erased fields, where they can be distinguished from
-   * the values of other rows. Old values that are not in this list stay, and the receipt lists them.
+   * The places in which the person's own data are erased too. Data are the person's own if they refer to the row, if a
+   * declaration says so, or if they hold its key, the value of one of its unique fields, or one of `texts`. So are
+   * events, commands and `meta` that were written together with the row, and have one of its values.
    *
-   * Without this option, the search follows these rules:
+   * | place               | what the person's own data lose                                                          |
+   * | ------------------- | ---------------------------------------------------------------------------------------- |
+   * | `table.field`       | the field: it is removed, or gets null, `'erased'` or an empty value, or else `value`    |
+   * | `event:Type.field`  | the same, also in timers and deliveries                                                  |
+   * | `command:name`      | the recorded input, the stored result, and the user if that is the person                |
+   * | `projection:name`   | the row's strings, in a projection that cannot be recomputed; a row whose key has one    |
+   * | `all:meta`          | the row's strings                                                                        |
+   * | `all:ids`           | ids of transactions and commands, and keys of timers, become hashes                      |
+   * | `all:streams`       | the name of a stream: its events stay in their batches, and its position falls to 0      |
+   * | `all:results`       | stored results of commands, the person's sessions, and the errors of parked work         |
+   * | `all:undefined`     | the row's strings in fields and events that are no longer defined; rows of dropped tables |
    *
-   * - A distinctive string, such as an email address, is replaced everywhere. A string is distinctive if no other row
-   *   has had it in the same field, and it is at least four characters long, or seven if it contains no letter.
-   * - Any other string, such as a common first name, is replaced only in data about the row, such as events containing
-   *   its key.
-   * - A match inside another row's value stays, such as "York" in "New York".
-   * - Strings from rows erased by `cascade` are listed in the receipt but not replaced, because they may not be
-   *   personal: an order holds both an address and a product name.
+   * With `fields`, only data that have an erased value lose anything. `all:ids` also covers other people's transactions
+   * and commands, since a hash prevents a repeat as the id did.
    */
+  readonly eraseIn?: readonly (string | { readonly place: string; readonly value: unknown })[];
+  /**
+   * The places in which values may stay: because they must, as in invoices, or because other people use the same words
+   * there. Besides the places of `eraseIn`, it takes a whole `table` or `event:Type`. A place can be in both lists.
+   */
+  readonly keep?: readonly string[];
+  /** Further strings that identify the person, such as a full name. They are searched for, and make data their own. */
   readonly texts?: readonly string[];
-  /** Tables whose rows are meant to stay, such as invoices. Those linked to the row are listed in `kept`. */
-  readonly keep?: readonly (keyof S & string)[];
   /** Metadata for the batch of the erasure, as in `transact`. The store adds the property `erases`. */
   readonly meta?: Meta;
-  /** Changes nothing, and returns a receipt of what would change, with a `preview`. Default: false. */
+  /** Changes nothing. It is refused as the erasure would be, or returns its receipt with a `preview`. Default: false. */
   readonly dryRun?: boolean;
-  /** Says that the caller checks `isComplete` of the receipt. Default: an incomplete erasure gives a warning. */
-  readonly allowIncomplete?: boolean;
 }
 
-/** An occurrence of an erased value that `erase` could not attribute to the erased row with certainty. */
-export interface ErasureDoubt {
-  /** The offset of the batch that contains the string. */
-  readonly offset: number;
-  /** Where the string occurs: in an event's data, in the name of an event stream, or in the batch's `meta` or id. */
-  readonly place: 'event' | 'stream' | 'meta' | 'id';
-  /** The type of the event. */
-  readonly event?: string;
-  /**
-   * Why the match is uncertain. `shared`: another row has or had the same string. `spared`: the string is part of a
-   * value of another row. `short`: the string is too short to be recognised. `undeclared`: the data declare their
-   * personal fields, and the string is in another field; or it is from a row of `table`, and no declaration covers it;
-   * or `texts` has left it out; or the data had the key of the row, and keep an erased value of any type.
-   */
-  readonly reason: 'shared' | 'spared' | 'short' | 'undeclared';
-  /** True if the text was replaced, because the data seem to be about the row. */
-  readonly isReplaced: boolean;
-  /** Set if the string is from a row of this table that was erased by `cascade`. */
-  readonly table?: string;
-}
-
-/** An undeclared event type, recorded command or property of `meta` that keeps values about the erased row. */
-export interface UndeclaredData {
-  readonly kind: 'event' | 'command' | 'meta';
-  readonly name: string;
-  /** A batch that has such data. */
-  readonly offset: number;
+/** A place in which an erasure has found values of the row, or cannot rule them out. */
+export interface ErasurePlace {
+  /** Its name, as `eraseIn` and `keep` take it. */
+  readonly place: string;
+  /** The number of rows, or else of batches. */
+  readonly count: number;
+  /** The first ten offsets at which they occur. */
+  readonly offsets: readonly number[];
+  /** `eraseIn` if that would erase some of them, and `keep` if some would remain even then. */
+  readonly options: readonly ('eraseIn' | 'keep')[];
 }
 
 /** What `erase` has changed, and what it has left. */
 export interface ErasureReceipt {
-  /**
-   * False if values may remain in the store: `isFound` is false, `remaining`, `undeclared`, `searched` or
-   * `undefinedTables` has an entry, or `unsure` has a kept string that may be the person's. It says nothing about
-   * `holders` and `notReached`.
-   */
-  readonly isComplete: boolean;
   /** False if no row and no declared personal field had the key: the key is wrong, or was erased before. */
   readonly isFound: boolean;
   /** The offset of the batch that erased the row; in a dry run, the offset that this batch would have. */
@@ -97,8 +82,8 @@ export interface ErasureReceipt {
    * What the `refolded` projections lose of their recorded past. A row version goes if it differs from today's fold of
    * the erased log, since it may hold erased data. After a fold has changed, that includes other people's rows.
    *
-   * It does not affect `isComplete`. Reading such a state as recorded throws `ProjectionStale`, also in `history` and
-   * `diff`. Change streams have a deletion where the gap begins.
+   * Reading such a state as recorded throws `ProjectionStale`, also in `history` and `diff`. Change streams have a
+   * deletion where the gap begins.
    */
   readonly lostHistory: readonly {
     readonly projection: string;
@@ -108,16 +93,13 @@ export interface ErasureReceipt {
     readonly states: readonly { readonly from: number; readonly to: number }[];
   }[];
   /**
-   * The names of the projections that could not be recomputed, including those started with `store.project`. Their rows
-   * were searched for the erased strings instead, which may have replaced too much or too little.
+   * The names of the projections that could not be recomputed, including those started with `store.project`. The call
+   * has named them in `eraseIn` or `keep`. They have folded the erasure like any other change.
    *
-   * A projection is searched if the log has lost its first batches, or it keeps its rows by `skipBackfill` or
-   * `keepRows`. Its past can then lack rows without an error. A row whose key contains such a string is removed,
-   * also from copies.
+   * That happens if the log has lost its first batches, or a projection keeps its rows by `skipBackfill` or `keepRows`.
+   * With `eraseIn`, its past can then lack rows without an error.
    */
   readonly searched: readonly string[];
-  /** The uncertain matches of erased strings, ordered by offset; at most 1,000 of each kind. */
-  readonly unsure: readonly ErasureDoubt[];
   /**
    * Only in a dry run: the first 1,000 of `batches`, before and after the erasure. `after` does not reflect the
    * recomputation of the `refolded` projections.
@@ -128,20 +110,8 @@ export interface ErasureReceipt {
   }[];
   /** The files of the log that were written again, and those that were removed. */
   readonly files: RewrittenFiles;
-  /**
-   * Rows to review by hand, at most 1,000: those that contain an erased string in a field that was not erased, even in
-   * tables that are not defined any more, and remaining rows that once referenced the erased row.
-   */
-  readonly remaining: readonly { readonly table: string; readonly key: unknown }[];
-  /** The rows of the tables in `keep` that were linked to the row, and would be in `remaining`; at most 1,000. */
-  readonly kept: readonly { readonly table: string; readonly key: unknown }[];
-  /**
-   * The event types, commands and `meta` properties about the row that may hold personal data which a string search
-   * cannot recognise, and that declare no personal fields.
-   */
-  readonly undeclared: readonly UndeclaredData[];
-  /** The stored tables that this release does not define. They were only searched for the erased strings. */
-  readonly undefinedTables: readonly string[];
+  /** The places of `keep` in which values have stayed. */
+  readonly kept: readonly ErasurePlace[];
   /** The oldest batch that was read. Strings that the row had only in earlier batches are unknown. */
   readonly historyFrom: number;
   /** Open views of older states, which show the old values until they are closed. */
@@ -162,26 +132,20 @@ export interface ErasureReceipt {
 export interface EraseMethod<S extends Tables> {
   /**
    * Erases a row, or some of its fields, from the current state and from all history, for example to delete a person's
-   * data on request. The values are also removed from events, `meta`, transaction ids, projections and the log's files.
-   * Transactions and followers continue during the erasure.
+   * data on request. Declared personal fields, projections and the log's files lose the values too. Transactions and
+   * followers continue during the erasure.
+   *
+   * Other data change only in the places that `eraseIn` names. If values would remain in a place that `keep` does not
+   * name, the erasure is refused with `ErasureRefused`, and changes nothing. Its `places` say where.
    *
    * If the folds of a background projection fail on the erased log, it tells `onError`, discards its rows and starts
    * over. A stopped one is emptied.
    *
-   * An event stream that is named after the person is removed, such as `user-u1` when the whole row is erased. Its
-   * events stay in their batches, and its stream position falls to 0.
-   *
-   * - A second erasure of a key can report `isComplete` while rows listed in the first receipt remain. Act on the first
-   *   receipt.
    * - Pending deliveries are sent with the replacements. If a farewell email needs the address, await
    *   `store.effects.idle()` first.
-   * - Without a recorded input, memoir only searches a command's stored result for the erased strings. Numbers and
-   *   dates remain, and the receipt does not report them. Keep personal values out of the results and rejections of
-   *   commands.
-   * - Numbers and dates survive if their definition was removed. An event type, an event field or a table that the
-   *   release no longer defines is only searched for strings. So is the dropped table of a projection. Erase before you
-   *   remove them.
-   * - An erasure can be refused. With `BatchTooLarge`, first delete the dependent rows in several transactions. With
+   * - Numbers and dates are found only in data that have the key of the row. Declare the fields that hold them, and
+   *   erase before you remove a definition.
+   * - With `BatchTooLarge`, first delete the dependent rows in several transactions. With
    *   `SchemaIncompatible`, a migration would bring a value back from old batches. Erase the whole row if its key has
    *   stayed the same, or first delete those batches.
    * - An erasure reads the whole log several times. The first one in a folder also rewrites all of it, so the disk
@@ -199,8 +163,8 @@ export interface EraseMethod<S extends Tables> {
    *
    * @param row the table and the primary key
    * @param options the replacement values of the erased fields, and other settings; see {@link EraseOptions}
-   * @returns once the log is rewritten, a receipt whose `isComplete` says if some may remain
-   * @throws (rejects) `RowNotFound` if `fields` is given for a deleted row; the errors of `transact`;
+   * @returns once the log is rewritten, a receipt
+   * @throws (rejects) `ErasureRefused`; `RowNotFound` if `fields` is given for a deleted row; the errors of `transact`;
    *   `SchemaIncompatible` if a migration step would bring a value back, or if an older definition does not allow a
    *   replacement value; `Conflict` if the row keeps changing; `DefinitionInvalid` for an invalid declaration of
    *   personal fields; `OptionInvalid` for invalid options, or if the log cannot be rewritten

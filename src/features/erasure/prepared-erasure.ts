@@ -12,13 +12,14 @@ import { byteSearch, rowSearch } from './texts/byte-search.js';
 import { checkReplacements } from './texts/check-replacements.js';
 import { eraseCopies, eraseUnknownValues } from './redacting/erase-copies.js';
 import type { ErasureParts } from './erasure-parts.js';
-import { CascadedTexts } from './leftovers/cascaded-texts.js';
-import { Leftovers } from './leftovers/leftovers.js';
-import { ResultCheck } from './leftovers/result-check.js';
-import { UnchosenTexts } from './leftovers/unchosen-texts.js';
-import { UndeclaredSearch } from './leftovers/undeclared-search.js';
+import type { ErasurePlace } from './erasure-types.js';
+import { CascadedTexts } from './places/cascaded-texts.js';
+import { PlaceEraser } from './places/place-eraser.js';
+import { inProjection } from './places/place-names.js';
+import { TablePlaces } from './places/table-places.js';
+import { runningFollowers } from './refolding/followers.js';
 import { allRules } from './targets/declared-fields.js';
-import type { ErasurePlan, RowPatch } from './targets/erasure-plan.js';
+import { rowId, type ErasurePlan, type RowPatch } from './targets/erasure-plan.js';
 import { forEachInSlices, type History } from './storage/history.js';
 import { OldTexts } from './texts/old-texts.js';
 import {
@@ -30,7 +31,7 @@ import {
 } from './targets/plan-erasure.js';
 import { tablesOf, type ProjectionCorrections } from './refolding/projection-corrections.js';
 import { Referrers } from './targets/referrers.js';
-import { correctingChanges } from './targets/row-patches.js';
+import { correctingChanges, RowPatches } from './targets/row-patches.js';
 import { Redactor } from './redacting/redactor.js';
 import { UndefinedTables } from './redacting/undefined-tables.js';
 
@@ -44,13 +45,10 @@ export interface ErasureAttempt {
 /** An erasure that has read the history of a store, and knows what to change in it. */
 export class PreparedErasure {
   readonly redactor: Redactor;
-  readonly cascaded: CascadedTexts;
-  readonly undeclared: UndeclaredSearch;
   /** True if the history has the row, or values that are declared as its own. */
   isFound = false;
-  readonly #unchosen: UnchosenTexts;
-  readonly #leftovers: Leftovers;
-  readonly #result: ResultCheck;
+  readonly #cascaded: CascadedTexts;
+  readonly #named: TablePlaces;
   readonly #attempt: ErasureAttempt;
   readonly #input: PlanInput;
   readonly #referrers: Referrers;
@@ -59,27 +57,17 @@ export class PreparedErasure {
   #isLate = false;
   #rewritten = 0;
 
-  private constructor(attempt: ErasureAttempt, texts: OldTexts, referrers: Referrers) {
-    const { parts, request, projections } = attempt;
+  private constructor(attempt: ErasureAttempt, input: PlanInput, referrers: Referrers, named: TablePlaces) {
+    const { parts, request } = attempt;
     this.#attempt = attempt;
     this.#referrers = referrers;
-    this.#input = { texts, patches: referrers.patches, searched: tablesOf(projections.searched) };
+    this.#named = named;
+    this.#input = { ...input, named: named.patches };
     this.#plan = planErasure(parts, request, this.#input);
     this.redactor = new Redactor(this.#plan, parts);
     this.redactor.undefinedTables = new UndefinedTables(parts, this.redactor);
     this.redactor.checkWith(checkReplacements(parts));
-    this.cascaded = new CascadedTexts(parts, referrers.cascaded);
-    const { findings } = this.redactor;
-    const unchosen = request.texts === undefined ? { texts: [], spared: [] } : texts.own();
-    this.#unchosen = new UnchosenTexts(parts, unchosen, findings);
-    this.#leftovers = new Leftovers(parts, [this.cascaded, this.#unchosen]);
-    this.undeclared = new UndeclaredSearch(parts, this.#plan, referrers.cascaded, unchosen.texts);
-    this.#result = new ResultCheck(parts, this.redactor, texts.values, texts.own());
-    findings.keptTables = request.keptTables;
-    for (const { table, key } of referrers.kept) {
-      findings.addLink(table, key);
-      findings.addRemaining(table, key);
-    }
+    this.#cascaded = new CascadedTexts(parts, referrers.cascaded);
   }
 
   /**
@@ -95,18 +83,18 @@ export class PreparedErasure {
     const referrers = new Referrers(parts.engine, parts.settings.references);
     const texts = await collectTexts(attempt);
     if (fields === undefined) await referrers.find(history, { table: table.name, key }, deletion);
-    const prepared = new PreparedErasure(attempt, texts, referrers);
+    const input = { texts, patches: referrers.patches, named: [], searched: tablesOf(projections.searched) };
+    const prepared = new PreparedErasure(attempt, input, referrers, await collectNamedFields(attempt, input));
     const { redactor } = prepared;
-    const hasCascadedText = await prepared.cascaded.read(history, deletion);
+    const hasCascadedText = await prepared.#cascaded.read(history, deletion);
     const visit = (batch: AnyBatch): void => {
       const redacted = prepared.#searchBatch(batch);
       if (redacted !== batch) onChange?.(batch, redacted);
     };
-    const searches = [redactor.mayChange, hasCascadedText, prepared.#unchosen.mayBeIn];
-    await history.forEachBatch(visit, (bytes) => searches.some((search) => search(bytes)));
-    redactor.undefinedTables!.checkPresent();
-    if (history.floor > 1) await prepared.#searchRows();
-    prepared.undeclared.searchMeta(request.meta, history.head + 1);
+    await history.forEachBatch(visit, (bytes) => redactor.mayChange(bytes) || hasCascadedText(bytes));
+    redactor.undefinedTables!.checkPresent(history.head);
+    if (history.floor > 1) await prepared.#searchState();
+    redactor.meta(request.meta, history.head + 1);
     prepared.isFound = texts.hasRow || redactor.findings.hasDeclaredValues;
     await projections.refold(history, redactor);
     return prepared;
@@ -115,24 +103,42 @@ export class PreparedErasure {
   /** Notes what changes in a batch and what stays. Returns it as the erasure leaves it. */
   #searchBatch(batch: AnyBatch): AnyBatch {
     const redacted = this.redactor.batch(batch);
-    this.undeclared.searchBatch(batch);
-    this.#leftovers.searchBatch(redacted);
-    this.#result.checkBatch(batch, redacted);
+    this.#cascaded.searchBatch(redacted);
     return redacted;
   }
 
-  /** Searches the current rows, since they can be older than the oldest retained batch. */
-  async #searchRows(): Promise<void> {
+  /** Searches the current state, since it can be older than the oldest retained batch. */
+  async #searchState(): Promise<void> {
     const { parts, history } = this.#attempt;
     for (const name of history.tables) {
       const table = parts.engine.tables.get(name)!;
       await forEachInSlices(history.rows(name), (row) => {
         const { key } = changeOf(table, undefined, row);
-        this.undeclared.searchRow(name, key, row);
-        this.#result.checkRow(name, key, row, history.head);
-        this.#leftovers.searchRow(name, key, this.redactor.row(name, key, row, history.head), history.head);
+        this.#cascaded.searchRow(name, key, this.redactor.row(name, key, row, history.head), history.head);
       });
     }
+    const { places } = this.redactor;
+    const { ids, streams } = parts.metadata.capture();
+    await forEachInSlices(ids, (one) => places.id(one.id, one));
+    await forEachInSlices(streams.keys(), (name) => places.losesStream(name, { offset: history.head }));
+  }
+
+  /** The names of the projections that cannot be folded again. */
+  get searched(): readonly string[] {
+    const { parts, projections } = this.#attempt;
+    const followers = runningFollowers(parts).filter(({ canRefold }) => !canRefold);
+    return [...projections.searched, ...followers].map(({ name }) => name);
+  }
+
+  /** The places in which values would remain, as far as the redactor has seen. */
+  places(): Record<'open' | 'kept', readonly ErasurePlace[]> {
+    const { request, history } = this.#attempt;
+    const { found } = this.redactor.places;
+    this.#cascaded.report(found);
+    for (const { table, key, offset } of this.#referrers.kept)
+      found.addDoubt(table, { offset, row: rowId(table, key) });
+    for (const name of this.searched) found.addDoubt(inProjection(name), { offset: history.head });
+    return found.list(request);
   }
 
   /** Call before a stored batch is rewritten: it may have been appended after the history was read. */
@@ -166,9 +172,11 @@ export class PreparedErasure {
       if (this.#referrers.isOutdatedBy(batch)) return false;
       texts.addBatch(batch);
       if (comparesOthers) texts.compareBatch(batch);
-      this.cascaded.collect(batch);
+      this.#cascaded.collect(batch);
+      this.#named.collectBatch(batch);
       this.#searchBatch(batch);
     }
+    if (this.#named.patches.length > this.#input.named.length) return false;
     if (this.#isLate || projections.isOutdated(this.redactor)) return false;
     return equalPlain(this.#plan, planErasure(parts, request, this.#input));
   }
@@ -194,7 +202,7 @@ export class PreparedErasure {
     const { redactor } = this;
     const { engine, offset, at, id } = tx;
     redactor.last = offset;
-    writeErasure(tx, request);
+    writeErasure(tx, request, this.#input.named);
     eraseUnknownValues(tx, request, redactor);
     const changes = engine.changes(changeOf);
     const broken = deferredError(tx, parts.settings.references, changes);
@@ -234,6 +242,20 @@ export class PreparedErasure {
     };
     return [...new Set([...patches.all.filter(isLost).map(({ table }) => table), ...findings.removedBySearch])];
   }
+}
+
+/** Finds the values that the fields in `eraseIn` have had in the person's own rows. */
+async function collectNamedFields({ parts, request, history }: ErasureAttempt, input: PlanInput): Promise<TablePlaces> {
+  const plan = planErasure(parts, request, input);
+  const fields = new TablePlaces(parts, new PlaceEraser(plan), new RowPatches(plan.patches));
+  if (fields.named.size > 0) await history.forEachBatch((batch) => fields.collectBatch(batch));
+  for (const name of history.floor > 1 ? fields.named.keys() : []) {
+    const table = parts.engine.tables.get(name)!;
+    await forEachInSlices(history.rows(name), (row) =>
+      fields.collectRow(name, changeOf(table, undefined, row).key, row, history.head),
+    );
+  }
+  return fields;
 }
 
 async function collectTexts({ parts, request, history }: ErasureAttempt): Promise<OldTexts> {

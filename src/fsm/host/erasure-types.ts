@@ -11,7 +11,7 @@ export interface NodeEraseOptions<S extends Tables, N extends keyof S & string>
 
 /** A row in a list for `node.erase`. Its own options replace those of the call. */
 export type NodeErasedRow<S extends Tables, N extends keyof S & string = keyof S & string> = {
-  [Name in N]: ErasedRow<S, Name> & Pick<EraseOptions<S, Name>, 'fields' | 'texts' | 'keep'>;
+  [Name in N]: ErasedRow<S, Name> & Pick<EraseOptions<S, Name>, 'fields' | 'texts' | 'eraseIn' | 'keep'>;
 }[N];
 
 /** What a member reports about erasures. */
@@ -32,8 +32,8 @@ export interface NodeEraseMethod<S extends Tables> {
   /**
    * Erases several rows in order, with one pause in writes. Either all are erased, or none.
    *
-   * A row can have its own `fields`, `texts` and `keep`, which replace those of the call. Each row still takes its own
-   * pass over the history, so a longer list needs a longer pause.
+   * A row can have its own `fields`, `texts`, `eraseIn` and `keep`, which replace those of the call. Each row still
+   * takes its own pass over the history, so a longer list needs a longer pause.
    *
    * @returns a receipt for each row
    * @throws (rejects) as for one row
@@ -44,9 +44,9 @@ export interface NodeEraseMethod<S extends Tables> {
   ): Promise<ErasureReceipt[]>;
   /**
    * Erases a row, or some of its fields, from the state and the history of all members, as `store.erase` does. Call it
-   * on the leader, which needs a `log`. All members must be running. Writes pause while the
-   * history is rewritten and copied, except in a dry run. The cluster then has a new lineage. Streams of events
-   * continue in it, as do those with `initial` or `markers`.
+   * on the leader, which needs a `log`. All members must be running. It begins with a dry run, so a refusal does not
+   * pause writes. They pause while the history is rewritten and copied. The cluster then has a new lineage. Streams of
+   * events continue in it, as do those with `initial` or `markers`.
    *
    * The leader erases in a copy of its folder, every member stores the result, and then all switch to it. Raise
    * `timeoutMs` if that needs more than a minute. A command whose own time limit ends meanwhile fails with

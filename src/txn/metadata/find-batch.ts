@@ -16,6 +16,6 @@ export function findBatch(id: string, metadata: StoreMetadata, batches: BatchSou
   const offset = known?.offset ?? offsetOfGeneratedId(id);
   if (offset === undefined) return undefined;
   const batch = batches.find(offset) ?? metadata.newest;
-  if (batch?.offset === offset && batch.id === id) return batch;
+  if (batch?.offset === offset && batch.id === (known?.id ?? id)) return batch;
   return known && { ...known, meta: metadata.metaOf(offset), changes: [], events: [] };
 }

@@ -48,7 +48,7 @@ it('the views of the shop outlast a kill, a restart, a restore, an erasure and a
   expect([store.head, store.read(viewsIn)], 'after the restore').toEqual([offset, naiveViews(all)]);
 
   expect(filesWith('Ambridge', join(folder, 'restored'))).not.toEqual([]);
-  expect(await store.erase({ table: 'users', key: ADA.id })).toMatchObject({ isComplete: true, searched: [] });
+  expect(await store.erase({ table: 'users', key: ADA.id })).toMatchObject({ kept: [], searched: [] });
   expect(store.read(viewsIn), 'after the erasure').toEqual(naiveViews(all, { isErased: true }));
   await store.close();
   expect(filesWith('Ambridge', join(folder, 'restored'))).toEqual([]);

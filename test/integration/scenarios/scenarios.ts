@@ -272,7 +272,7 @@ export const SCENARIOS = {
     copying.unsubscribe();
     expect(JSON.stringify(streamed)).toContain('erases');
     expect(JSON.stringify(streamed)).not.toContain('ada@example.org');
-    expect(receipt.isComplete).toBe(true);
+    expect(receipt.kept).toEqual([]);
     const log = JSON.stringify(await firstValueFrom(store.changes({ from: 1 }).pipe(take(store.head), toArray())));
     expect(log).not.toContain('ada@example.org');
     expect(log).toContain('bob@example.org');

@@ -7,6 +7,7 @@ import { postgresLog } from '../../../src/entries/log-postgres.js';
 import { createDatabase } from '../../support/databases/shared-postgres.js';
 import { mirrorSite } from '../../support/mirror/mirror-site.js';
 import { expectSamePast, Ledger, projectionsOf, type LedgerStore } from '../../support/projections/ledger.js';
+import { eraseAsAdvised } from '../../support/stores/erase-as-advised.js';
 
 const connectionString = await createDatabase();
 
@@ -26,7 +27,7 @@ describe('a recomputed past on PostgreSQL', () => {
     await expectSamePast(other, ledger.oracle(2, store.head));
     expect(await balancesAt(other, 20)).toContain('memo of a1');
 
-    await store.erase({ table: 'accounts', key: 'a1' }, { texts: [] });
+    await eraseAsAdvised(store, { table: 'accounts', key: 'a1' });
     await other.waitFor(store.head);
     expect(await balancesAt(other, 20)).not.toContain('memo of a1');
     expect(await balancesAt(other, 20)).toBe(await balancesAt(store, 20));
@@ -58,7 +59,7 @@ describe('a recomputed past on PostgreSQL', () => {
     await store.transact((tx) => tx.emit('Posted', { account: 'a1', memo: 'secret', cents: 5 }));
     await reader.waitFor(store.head);
     expect(reader.now().balances.get('a1')?.memo).toBe('secret');
-    await store.erase({ table: 'accounts', key: 'a1' }, { texts: [] });
+    await eraseAsAdvised(store, { table: 'accounts', key: 'a1' });
     await reader.waitFor(store.head);
     expect(JSON.stringify([...reader.now().balances.scan()])).toBe(await balancesAt(reader, store.head));
     expect(await balancesAt(reader, store.head)).not.toContain('secret');

@@ -17,6 +17,7 @@ import { audit, bids, events, prices, sums, tables, total, wealth } from '../../
 import type { TestRandom } from '../../support/random/test-random.js';
 import { nextTurn } from '../harness/outcome.js';
 import type { Store, Tables } from '../harness/store-types.js';
+import { eraseAsAdvised } from '../../support/stores/erase-as-advised.js';
 
 const CHAIN = ['wealth', 'prices', 'bids', 'audit'] as const;
 
@@ -227,7 +228,7 @@ export class Life {
     if (this.#stored < this.#storedMax) return;
     const key = guest ?? this.#people.shift()!;
     if (guest === undefined) this.#people.push(`${key}x`);
-    const { searched } = await this.#store.erase({ table: 'people', key });
+    const { searched } = await eraseAsAdvised(this.#store, { table: 'people', key });
     if (!this.#isBroken) expect(searched).toEqual([]);
     this.#writes = this.#writes.map((writes) =>
       writes.filter(({ kind, person }) => kind !== 'people' || person !== key),
@@ -249,7 +250,7 @@ export class Life {
     await oracle.close();
     const { skipped = [] } = this.#store.check({ report: true });
     expect(skipped.filter(({ reason }) => reason !== 'NotInMemory')).toEqual([]);
-    expect(this.#errors.filter(({ reason }) => reason !== 'ErasureIncomplete').map(String)).toEqual([]);
+    expect(this.#errors.map(String)).toEqual([]);
   }
 }
 

@@ -12,6 +12,7 @@ import type { World } from '../harness/world.js';
 import { eraseRows } from './erased-rows.js';
 import { expectNotInFiles, oldTextsOf, redactTexts } from './erased-texts.js';
 import { drawKey, KEYS, type TableName } from './rows.js';
+import { eraseKeeping } from '../../support/stores/erase-as-advised.js';
 
 const REPLACEMENTS: Record<TableName, readonly Row[]> = {
   people: [{ mail: null }, { city: 'nowhere' }, { city: 'nowhere', mail: null }],
@@ -34,9 +35,10 @@ export const erasure = feature({
     const call = ({ table, key, fields }: Erasure, options: object = {}): Promise<Outcome<ErasureReceipt>> =>
       attemptAsync(async () => {
         const passed = structuredClone(fields);
-        const receipt = world.writer.erase(
+        const receipt = eraseKeeping(
+          world.writer,
           { table, key },
-          { ...(passed && { fields: passed }), allowIncomplete: true, ...options },
+          { ...(passed && { fields: passed }), eraseIn: ['all:meta'], ...options },
         );
         world.share(passed, 'argument');
         return world.share(await receipt);
@@ -54,8 +56,10 @@ export const erasure = feature({
     function eraseInModel(erasing: Erasure, receipt: ErasureReceipt, floor: number): void {
       transactions.adoptUpTo(receipt.offset - 1);
       const present = model.last.state;
-      const texts = oldTextsOf(model, erasing, floor);
-      const isListed = receipt.undeclared.some(({ name }) => name === 'Noted');
+      const old = oldTextsOf(model, erasing, floor);
+      // Other people's `meta` keeps its texts, and then the receipt must say so.
+      const texts = receipt.kept.some(({ place }) => place === 'all:meta') ? { ...old, certain: [] } : old;
+      const isListed = receipt.kept.some(({ place }) => place === 'all:undefined');
       expectTrue('a declared event is listed', !isListed, receipt);
       eraseRows(model, erasing);
       for (const part of world.parts) part.eraseDeclared?.(erasing);
@@ -103,16 +107,7 @@ export const erasure = feature({
     }
 
     const foreseen = ({ code, value }: Outcome<ErasureReceipt>) =>
-      code ?? [
-        value.isComplete,
-        value.isFound,
-        value.undeclared,
-        value.batches,
-        value.remaining,
-        value.unsure,
-        value.refolded,
-        value.searched,
-      ];
+      code ?? [value.isFound, value.batches, value.kept, value.refolded, value.searched];
 
     return {
       steps: {

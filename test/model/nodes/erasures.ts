@@ -5,6 +5,7 @@ import type { MemoirError } from '../../../src/entries/index.js';
 import { journalIn } from './checks.js';
 import type { Ledger } from './ledger.js';
 import type { World } from './world.js';
+import { eraseAsAdvised } from '../../support/stores/erase-as-advised.js';
 
 /** Registers up to three users, and erases them with one call, which is repeated until it succeeds. */
 export async function eraseUsers(world: World, prefix: string): Promise<void> {
@@ -19,7 +20,7 @@ export async function eraseUsers(world: World, prefix: string): Promise<void> {
     const countLeft = () => node.read((db) => ids.filter((id) => db.users.has(id)).length);
     const before = await countLeft();
     expect([0, ids.length], 'all rows are erased, or none').toContain(before);
-    await node.erase(rows, { allowIncomplete: true, timeoutMs: 10_000 }).catch(async (error: MemoirError) => {
+    await eraseAsAdvised(node, rows, { timeoutMs: 10_000 }).catch(async (error: MemoirError) => {
       if (error.code === 'LogRefused') expect(await countLeft(), 'a refusal erases nothing').toBe(before);
       throw error;
     });

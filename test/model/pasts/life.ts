@@ -23,6 +23,7 @@ import {
   type Past,
   type Release,
 } from './releases.js';
+import { eraseAsAdvised } from '../../support/stores/erase-as-advised.js';
 
 const EXPECTED_WARNINGS: readonly unknown[] = ['ProjectionNotRetained'];
 
@@ -222,10 +223,10 @@ export class Life {
   }
 
   async #erase(key: string, isWhole: boolean) {
-    const options = { allowIncomplete: true, ...(!isWhole && { fields: { n: 0 } }) };
+    const options = isWhole ? {} : { fields: { n: 0 } };
     this.trace.push(`${this.#store.head + 1}: erase ${isWhole ? 'all' : 'n'} of ${key}`);
-    const preview = await this.#store.erase({ table: 'people', key }, { ...options, dryRun: true });
-    const receipt = await this.#store.erase({ table: 'people', key }, options);
+    const preview = await eraseAsAdvised(this.#store, { table: 'people', key }, { ...options, dryRun: true });
+    const receipt = await eraseAsAdvised(this.#store, { table: 'people', key }, options);
     const { lostHistory, offset } = receipt;
     this.trace.push(`lost ${JSON.stringify(lostHistory)}`);
     expect(lostHistory).toEqual(preview.lostHistory);

@@ -7,9 +7,10 @@ import type { Dice } from './dice.js';
 import type { Bound, Identity } from './history.js';
 import type { Data } from './migration.js';
 import { typeOf, type Emitted, type Model, type Write } from './model.js';
-import { hasValue, idOf, inVersionOf, LeftOut, storeFields, type Stored } from './values.js';
+import { hasValue, idOf, inVersionOf, storeFields } from './values.js';
 import type { World } from './world.js';
 import { pickTable, pickWriter } from './writes.js';
+import { eraseKeeping } from '../../support/stores/erase-as-advised.js';
 
 const textsIn = (value: unknown): string[] => JSON.stringify([value]).match(UNIQUE_TEXT) ?? [];
 
@@ -18,13 +19,6 @@ function liveTextsIn(value: unknown, identity: Identity): string[] {
   if (Array.isArray(value)) return value.flatMap((item) => liveTextsIn(item, identity));
   if (typeof value !== 'object') return textsIn(value);
   return [...identity.named.values()].flatMap((inner) => liveTextsIn((value as Data)[inner.ids[0]!], inner));
-}
-
-function without(texts: readonly string[], value: unknown): unknown {
-  if (typeof value === 'string') return value.replaceAll(UNIQUE_TEXT, (one) => (texts.includes(one) ? 'erased' : one));
-  if (Array.isArray(value)) return value.map((item) => without(texts, item));
-  if (typeof value !== 'object' || value === null || value instanceof LeftOut) return value;
-  return Object.fromEntries(Object.entries(value).map(([id, inner]) => [id, without(texts, inner)]));
 }
 
 function eraseField(table: Bound, field: Bound, write: Write): void {
@@ -41,10 +35,9 @@ function eraseField(table: Bound, field: Bound, write: Write): void {
   if (hasValue(values, field) && !isDefault) write.row = { version, values: { ...values, [idOf(field)]: 'erased' } };
 }
 
-/** Only the types that the release does not define are searched for texts. Returns the erased signature, if any. */
-function eraseFromEvent(root: Bound, event: Emitted, texts: readonly string[], isSigner: boolean): string[] {
+/** Only the declared field changes. Returns the erased signature, if any. */
+function eraseFromEvent(root: Bound, event: Emitted, isSigner: boolean): string[] {
   const type = typeOf(root, event);
-  if (type === undefined) event.data = without(texts, event.data) as Stored;
   const field = type?.fields.find(({ definition }) => definition.name === SIGNATURE);
   const { version, values } = event.data;
   if (!isSigner || field === undefined || !hasValue(values, field)) return [];
@@ -92,7 +85,7 @@ export async function erase(world: World, dice: Dice): Promise<void> {
   const options = field ? { fields: { [field.definition.name]: 'erased' } } : {};
   world.trace.push(`release ${process.release.number} erases ${show(target)} ${show(options)}`);
   const couldRead = model.reasonToRefuse(process.bound) === undefined;
-  const outcome = await attemptAsync(() => process.store.erase(target, { ...options, allowIncomplete: true }));
+  const outcome = await attemptAsync(() => eraseKeeping(process.store, target, options));
   if (outcome.code !== undefined) {
     expectTrue('an erasure fails', !['Defect', 'OutcomeUnknown', 'Damaged'].includes(outcome.code), outcome);
     world.trace.push(`  ${outcome.code}: ${outcome.message}`);
@@ -103,7 +96,7 @@ export async function erase(world: World, dice: Dice): Promise<void> {
   else for (const batch of model.batches) batch.writes = batch.writes.filter((write) => !writes.includes(write));
   const isSigner = field === undefined && table.definition.tag === 'users' && key === 'k1';
   const events = model.batches.flatMap((batch) => batch.events);
-  const signatures = events.flatMap((event) => eraseFromEvent(process.bound, event, texts, isSigner));
+  const signatures = events.flatMap((event) => eraseFromEvent(process.bound, event, isSigner));
   if (signatures.length > 0) world.effects.push('erase from events');
   texts.push(...signatures);
   const own = field ? setField(model, table, key, field) : [];

@@ -60,8 +60,8 @@ class SharedLog {
   async erase(version: Version, user: string): Promise<void> {
     const [email, before] = [`${user}@example.org`, this.#head];
     expect(await this.#recordsWith(email)).not.toEqual([]);
-    const { isComplete, offset } = await this.store(version).call('erase', user);
-    expect(isComplete).toBe(true);
+    const { isFound, offset } = await this.store(version).call('erase', user);
+    expect(isFound).toBe(true);
     this.#head = offset;
     this.#users.delete(user);
     this.#erasedVisits += this.#visitsPerUser;

@@ -6,7 +6,6 @@ import { it } from 'vitest';
 
 import { fileLog } from '../../../src/entries/log-file.js';
 import { testFolder } from '../../support/folders/temporary-folders.js';
-import { allowWarnings } from '../../support/assertions/warnings.js';
 import { runs } from '../../support/setup/runs.js';
 import { compareStreams, compareTimelines, histories, openHistory } from '../../support/stores/selective-reads.js';
 
@@ -25,8 +24,6 @@ function damage(dir: string, choice: number): void {
 }
 
 // The receipt of an erasure names the dropped table.
-allowWarnings('ErasureIncomplete');
-
 it('readers that select get the same from a folder as readers of whole batches, and notice damage', () =>
   fc.assert(
     fc.asyncProperty(histories, fc.nat(), async (history, choice) => {

@@ -3,13 +3,10 @@ import { it } from 'vitest';
 
 import { sharedLog } from '../../../src/storage/blocks/shared-log.js';
 import { BlockMedium } from '../../support/logs/memory-block-store.js';
-import { allowWarnings } from '../../support/assertions/warnings.js';
 import { runs } from '../../support/setup/runs.js';
 import { compareStreams, compareTimelines, histories, openHistory } from '../../support/stores/selective-reads.js';
 
 // The receipt of an erasure names the dropped table.
-allowWarnings('ErasureIncomplete');
-
 it('readers that select get the same as readers of whole batches, across releases and erasures', () =>
   fc.assert(
     fc.asyncProperty(histories, async (history) => {

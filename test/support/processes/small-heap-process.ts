@@ -149,7 +149,7 @@ const scenarios: Record<string, () => unknown> = {
     await store.transact((tx) => tx.users.put({ id: 1, views: 0, body: 'Ada Lovelace' }));
     for (let id = 0; id < 1250; id++) await store.transact((tx) => tx.docs.put(doc(id, id)));
     await store.saveSnapshot();
-    reasons.add((await store.erase({ table: 'users', key: 1 })).isComplete && 'erased');
+    reasons.add((await store.erase({ table: 'users', key: 1 })).isFound && 'erased');
     await store.close();
   },
 };

@@ -6,6 +6,7 @@ import { effects, event, openStore, table } from '../../../src/entries/index.js'
 import type { BlockStore } from '../../../src/storage/blocks/block-store.js';
 import { sharedLog, type SharedLogOptions } from '../../../src/storage/blocks/shared-log.js';
 import { platform } from '../../../src/platform/platform.js';
+import { eraseAsAdvised } from '../stores/erase-as-advised.js';
 
 /** A new, empty log. */
 export interface ErasableLog {
@@ -129,7 +130,7 @@ export function sharedErasure(create: () => ErasableLog): void {
       .subscribe({ next: ({ offset }) => seen.push(offset), error: (error) => seen.push(error) });
     expect([await log.content(), memoryOf(second)].join()).toMatch(/ada@.*ada@/s);
 
-    const { offset, batches, files, notReached } = await first.erase(rowOf('ada'), options);
+    const { offset, batches, files, notReached } = await eraseAsAdvised(first, rowOf('ada'), options);
     expect([offset, batches, files.rewritten.length]).toEqual([5, [1, 2], 3]);
     expect(notReached.join()).toMatch(/backups.*other processes/);
     await visit(first, 'grace');
@@ -158,7 +159,9 @@ export function sharedErasure(create: () => ErasableLog): void {
         if (i > 0) visits++;
       }
     });
-    await Promise.all(stores.map((store, i) => store.erase(rowOf(names[i]!), EMAIL))).finally(() => ending.abort());
+    await Promise.all(stores.map((store, i) => eraseAsAdvised(store, rowOf(names[i]!), EMAIL))).finally(() =>
+      ending.abort(),
+    );
     await Promise.all(clients);
     for (const store of [...stores, await join()]) {
       await store.sync();
@@ -179,7 +182,7 @@ export function sharedErasure(create: () => ErasableLog): void {
     const busy = await open(log);
     await fill(busy);
     const ending = new AbortController();
-    const erasing = slow.erase(rowOf('ada')).finally(() => ending.abort());
+    const erasing = eraseAsAdvised(slow, rowOf('ada')).finally(() => ending.abort());
     for (; !ending.signal.aborted; await platform.wait(20)) await visit(busy, 'grace');
     await erasing;
     expect([ADA.test(await log.content()), errors]).toEqual([false, []]);
@@ -198,7 +201,7 @@ export function sharedErasure(create: () => ErasableLog): void {
       };
     });
     await visit(first, 'ada');
-    await first.erase(rowOf('ada'));
+    await eraseAsAdvised(first, rowOf('ada'));
     held.release();
     await late.sync();
     expect(memoryOf(late)).not.toMatch(ADA);
@@ -214,7 +217,7 @@ export function sharedErasure(create: () => ErasableLog): void {
     held.count();
     const saving = second.saveSnapshot();
     await held.reached;
-    await first.erase(rowOf('ada'), EMAIL);
+    await eraseAsAdvised(first, rowOf('ada'), EMAIL);
     held.release();
     await expect(saving).rejects.toMatchObject({ code: 'Conflict' });
     expect(await log.content()).not.toContain('ada@example');
@@ -229,7 +232,7 @@ export function sharedErasure(create: () => ErasableLog): void {
     await fill(first);
     await second.sync();
     held.count();
-    const erasing = first.erase(rowOf('ada'), EMAIL);
+    const erasing = eraseAsAdvised(first, rowOf('ada'), EMAIL);
     await held.reached;
     await second.saveSnapshot();
     held.release();
@@ -253,14 +256,14 @@ export function sharedErasure(create: () => ErasableLog): void {
     const second = await open(log);
     await fill(first);
     staging.count();
-    const erasing = first.erase(rowOf('ada'), EMAIL);
+    const erasing = eraseAsAdvised(first, rowOf('ada'), EMAIL);
     await staging.reached;
     await second.sync();
     await first.waitFor((await visit(second, 'grace')).offset);
     isLast = true;
     staging.release();
     await reading.reached;
-    await second.erase(rowOf('grace'), EMAIL);
+    await eraseAsAdvised(second, rowOf('grace'), EMAIL);
     reading.release();
     expect((await erasing).offset).toBe(7);
     expect(await log.content()).not.toMatch(/(ada|grace)@example/);
@@ -272,7 +275,7 @@ export function sharedErasure(create: () => ErasableLog): void {
     await fill(first);
     await second.sync();
     const following = await second.project(byEmail);
-    await first.erase(rowOf('ada'), EMAIL);
+    await eraseAsAdvised(first, rowOf('ada'), EMAIL);
     await second.sync();
     const emails = () => [...following.now().byEmail.scan()].map(({ email }) => email);
     await expect.poll(emails, { timeout: 5000 }).toEqual(['gone@example.org', 'grace@example.org']);
@@ -295,7 +298,7 @@ export function sharedErasure(create: () => ErasableLog): void {
     await fill(first, ['ada']);
     await held.reached;
     const second = await join();
-    await second.erase(rowOf('ada'), EMAIL);
+    await eraseAsAdvised(second, rowOf('ada'), EMAIL);
     await first.sync();
     held.release();
     await expect.poll(() => first.effects.parked().length, { timeout: 5000 }).toBe(1);
@@ -314,7 +317,7 @@ export function sharedErasure(create: () => ErasableLog): void {
       tx.people.put({ ...row, visits: 9 });
     });
     await held.reached;
-    await first.erase(rowOf('ada'), EMAIL);
+    await eraseAsAdvised(first, rowOf('ada'), EMAIL);
     await second.sync();
     held.release();
     await copying.catch(() => undefined);

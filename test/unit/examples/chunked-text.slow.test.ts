@@ -85,7 +85,7 @@ describe('a text in chunks', () => {
     const kept = read('two');
     const receipt = await store.erase({ table: 'documents', key: 'one' });
     const inserts = [2, 3].map((offset) => store.batch(offset).events[0]!.data.insert);
-    expect([receipt.isComplete, read('one'), inserts, read('two')]).toEqual([true, '', ['', ''], kept]);
+    expect([receipt.isFound, read('one'), inserts, read('two')]).toEqual([true, '', ['', ''], kept]);
     using past = store.asOf(store.head - 1);
     expect(['one', 'two'].map((doc) => textOf([...past.chunks.scan({ prefix: [doc] })]))).toEqual(['', kept]);
   });

@@ -5,6 +5,7 @@ import { groupBy, sum } from '../../../src/entries/folds.js';
 import { createStore, openStore, projection, readSnapshot, table } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/entries/log-file.js';
 import { testFolder } from '../../support/folders/temporary-folders.js';
+import { eraseAsAdvised } from '../../support/stores/erase-as-advised.js';
 
 const orders = table(t.strict({ id: t.string, customer: t.string, cents: t.Int }), { primaryKey: 'id' });
 const Total = t.strict({ customer: t.string, orders: t.Int });
@@ -206,7 +207,7 @@ it('a read-only store still refuses the states before a migration when it has re
   const migrate = { orders: { 2: (row: { cents: number }) => ({ ...row, cents: 100 * row.cents }) } };
   await using writer = await openStore({ ...options, migrate });
   await using reader = await openStore({ ...options, migrate, readOnly: true });
-  const { offset } = await writer.erase({ table: 'orders', key: 'o2' }, { fields: { customer: '' } });
+  const { offset } = await eraseAsAdvised(writer, { table: 'orders', key: 'o2' }, { fields: { customer: '' } });
   await reader.waitFor(offset);
   expect(reader.now().sums.get('o1')?.cents).toBe(100);
   expect(() => reader.asOf(1).sums.get('o1')).toThrow(expect.objectContaining({ code: 'ProjectionStale' }));

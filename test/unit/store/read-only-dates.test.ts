@@ -20,6 +20,7 @@ import { testFolder } from '../../support/folders/temporary-folders.js';
 import { BlockMedium } from '../../support/logs/memory-block-store.js';
 import { watch } from '../../support/servers/synced-desk.js';
 import { olderRules } from '../../support/stores/older-rules.js';
+import { eraseAsAdvised } from '../../support/stores/erase-as-advised.js';
 
 const Loan = z.object({ id: z.int(), due: z.date(), reminders: z.array(z.object({ on: z.date() })) });
 const Day = z.object({ day: z.date() });
@@ -227,7 +228,7 @@ describe.each([{ mode: 'development' }, { mode: 'production' }] as const)('with 
     // The erasure warns that other fields have the same time.
     const store = await filled(createStore({ ...options, onError() {} }));
     const due = new Date(0);
-    await store.erase({ table: 'loans', key: 1 }, { fields: { due } });
+    await eraseAsAdvised(store, { table: 'loans', key: 1 }, { fields: { due } });
     expectReadOnlyDates(store.now().loans.get(1), await readAt(store, 1, (db) => db.loans.get(1)), store.batch(2));
     expectMutableDates(due);
   });

@@ -4,9 +4,10 @@ import type { Row } from '../../../codecs/definitions/index-definition.js';
 import type { ResolvedDefinition } from '../../../codecs/schema-history/resolved-definition.js';
 import { hasName, nameOfId, type Identity } from '../../../codecs/schema-history/schema-history.js';
 import { fromEnumValue } from '../../../codecs/shapes/enum-value.js';
-import { dereference, type NamedShapes } from '../../../codecs/shapes/named-shapes.js';
+import { dereference, namedShapes, type NamedShapes } from '../../../codecs/shapes/named-shapes.js';
 import type { Shape } from '../../../codecs/shapes/shape.js';
 import { matchesShape } from '../../../codecs/shapes/union-branch.js';
+import { ERASED_TEXT } from '../../../log/erasure/erased-ids.js';
 import type { FieldValue } from '../targets/erasure-plan.js';
 import { withFields } from '../targets/row-patches.js';
 
@@ -27,6 +28,16 @@ export function withoutValues(data: Row, fields: readonly string[], { root }: Re
     return [name, required && blank(required.shape, data[name], root.names)];
   });
   return withFields(data, blanks, undefined);
+}
+
+/** The default replacement of a field: none if it is optional, or else null, `'erased'` or an empty value. */
+export function placeholder(row: Shape, field: string, data: Row): unknown {
+  const names = namedShapes(row);
+  const record = row.kind === 'union' ? row.branches.find((one) => matchesShape(one, data, names)) : row;
+  const found = record?.kind === 'record' ? record.fields.find(({ name }) => name === field) : undefined;
+  if (found === undefined || (found.optional && found.fallback === undefined)) return undefined;
+  const fitting = [null, ERASED_TEXT].filter((value) => matchesShape(found.shape, value, names));
+  return fitting.length > 0 ? fitting[0] : blank(found.shape, data[field], names);
 }
 
 /** Returns a placeholder of the same type as `value`, without its information. */

@@ -129,6 +129,6 @@ function unreadableError(cause: unknown, { what, advice, offset }: Place): unkno
 
 function composedError({ what, advice, offset }: Place): MemoirError {
   const reason = `a migration step composes an erased text from an event of ${what}`;
-  const message = `${reason}. Nothing was erased. Pass its parts in \`texts\`, too, or ${advice}`;
+  const message = `${reason}. Nothing was erased. Declare the fields that it reads, or ${advice}`;
   return new MemoirError('SchemaIncompatible', message, { offset, reasons: [reason] });
 }

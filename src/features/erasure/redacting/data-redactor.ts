@@ -1,21 +1,27 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import type { EventDefinition } from '../../../codecs/definitions/event.js';
-import type { AnyEvent, Meta } from '../../../log/batch.js';
-import type { ErasureParts } from '../erasure-parts.js';
-import type { ErasureDoubt } from '../erasure-types.js';
-import type { ReplacementCheck } from '../texts/check-replacements.js';
-import { DeclaredFields } from '../targets/declared-fields.js';
-import type { ErasurePlan, OldText } from '../targets/erasure-plan.js';
-import type { Findings, Place } from '../findings.js';
-import { fixedTextsOf, WITHOUT_CODEC, type FixedTexts } from '../texts/fixed-texts.js';
-import { withoutHiddenTexts } from '../texts/hidden-texts.js';
-import type { RowPatches } from '../targets/row-patches.js';
-import { doubtfulTexts, TextReplacer, type DoubtfulTexts } from '../texts/text-replacer.js';
 import type { EventOrigin } from '../../../codecs/evolution/migration-steps.js';
+import { equalPlain } from '../../../codecs/values/equality.js';
+import type { AnyEvent, Meta } from '../../../log/batch.js';
 import { releaseTooOld, type MemoirError } from '../../../platform/errors.js';
+import type { ErasureParts } from '../erasure-parts.js';
+import type { Findings } from '../findings.js';
 import type { StoredEventType } from '../older-schemas/stored-names.js';
+import { partsOfStream, type PlaceEraser } from '../places/place-eraser.js';
+import { fieldsOf, IN_META, IN_UNDEFINED, inEvent } from '../places/place-names.js';
+import { DeclaredFields } from '../targets/declared-fields.js';
+import type { ErasurePlan, FieldValue } from '../targets/erasure-plan.js';
+import { withFields, type RowPatches } from '../targets/row-patches.js';
+import type { ReplacementCheck } from '../texts/check-replacements.js';
+import { fixedTextsOf, WITHOUT_CODEC } from '../texts/fixed-texts.js';
+import { withoutHiddenTexts } from '../texts/hidden-texts.js';
 import { ErasedOutcomes } from './erased-outcomes.js';
 import { TimerKeys } from './timer-keys.js';
+
+/** The properties of `meta` that memoir writes itself, other than `actor`. */
+const OWN_META = ['erases', 'inputDigest', 'merges', 'parkedTimer', 'timer', 'undoes', 'undoesRange', 'upgrade'];
+/** Those that it adds for a command. */
+const OF_COMMANDS = ['command', 'outcome', 'code', 'traceparent', 'tracestate', 'index', 'term'];
 
 /** The batch that data come from. */
 export interface Origin extends EventOrigin {
@@ -28,57 +34,33 @@ export interface DataRedactorParts {
   readonly settings: Pick<ErasureParts['settings'], 'events' | 'personalMeta'>;
   readonly patches: RowPatches;
   readonly findings: Findings;
+  readonly places: PlaceEraser;
 }
 
-/** Erases values from events, `meta` and names: declared fields exactly, and the rest by searching for old texts. */
+/** Erases values from events and `meta`: their declared fields, and the places that the caller has named. */
 export class DataRedactor {
-  /** The texts that are replaced in all data without declared personal fields. */
-  readonly everywhere: TextReplacer;
-  /** All texts, which are replaced in data that are about the erased row. */
-  readonly all: TextReplacer;
+  readonly places: PlaceEraser;
+  readonly declared: DeclaredFields;
   readonly timerKeys: TimerKeys;
   readonly outcomes: ErasedOutcomes;
   /** Validates data in which erased values were replaced. Cleared once all replacements are known to be valid. */
   check: ReplacementCheck | undefined;
+  readonly #settings: DataRedactorParts['settings'];
   readonly #events: ReadonlyMap<string, EventDefinition>;
+  /** True if `personalMeta` has a declaration for an erased table, or says that nothing is personal. */
+  readonly #isMetaDeclared: boolean;
   readonly #findings: Findings;
-  readonly #declared: DeclaredFields;
-  readonly #chosen: TextReplacer;
-  readonly #doubtful: DoubtfulTexts;
-  readonly #keys: TextReplacer;
 
-  constructor(
-    { texts, spared, keys, timerKeys, outcomes }: ErasurePlan,
-    { settings, patches, findings }: DataRedactorParts,
-  ) {
-    const replacer = (isWanted: (text: OldText) => boolean | undefined): TextReplacer =>
-      new TextReplacer(texts.filter(isWanted), spared);
+  constructor({ timerKeys, outcomes }: ErasurePlan, { settings, patches, findings, places }: DataRedactorParts) {
+    this.#settings = settings;
     this.#events = settings.events;
+    const { personalMeta: rules } = settings;
+    this.#isMetaDeclared = rules?.length === 0 || rules?.some(({ table }) => patches.hasTable(table)) === true;
     this.#findings = findings;
-    this.#declared = new DeclaredFields(patches, settings.personalMeta ?? []);
-    this.everywhere = replacer(({ isEverywhere }) => isEverywhere);
-    this.all = replacer(() => true);
-    this.timerKeys = new TimerKeys(timerKeys);
+    this.places = places;
+    this.declared = new DeclaredFields(patches, settings.personalMeta ?? []);
+    this.timerKeys = new TimerKeys(timerKeys, places);
     this.outcomes = new ErasedOutcomes(outcomes);
-    this.#chosen = replacer(({ isChosen }) => isChosen);
-    this.#doubtful = doubtfulTexts({ texts, spared });
-    this.#keys = new TextReplacer(
-      keys.map((old) => ({ old, by: '', isExact: true })),
-      spared,
-    );
-  }
-
-  /** True if data have a text that is replaced only if they are about the erased row. */
-  hasDoubtfulText(data: unknown): boolean {
-    return this.#doubtful.some(([, texts]) => texts.occursIn(data));
-  }
-
-  /** True if a transaction id or a stream name contains an erased string, and must therefore be removed. */
-  isGone(name: string | undefined, place: Place): boolean {
-    if (name === undefined || !this.all.occursIn(name)) return false;
-    if (this.everywhere.isIn(name)) return true;
-    this.#listKept(name, WITHOUT_CODEC, place);
-    return false;
   }
 
   /** The fields that the definition of a stored event type declares as personal, under their stored names. */
@@ -89,91 +71,84 @@ export class DataRedactor {
       .flatMap((field) => [...namesOf(field), ...droppedAs(field)]);
   }
 
-  /**
-   * Redacts an event, and detaches it from its stream if the stream's name contains an erased string.
-   *
-   * @throws `SchemaIncompatible`
-   */
+  /** Redacts an event, and detaches it from its stream if that loses its name. @throws `SchemaIncompatible` */
   event(event: AnyEvent, origin: Origin, stored: StoredEventType): AnyEvent {
     const { type, stream } = event;
-    const { offset } = origin;
     const definition = stored.name === undefined ? undefined : this.#events.get(stored.name);
-    const fixed = definition === undefined ? WITHOUT_CODEC : fixedTextsOf(definition.shape);
-    const place = { offset, place: 'event', event: type } as const;
-    const context = origin.isOwn || [stream, event.data];
-    // `erase` requires `personal` on every defined type, but the replica of a source on 0.12 can lack it.
     const data =
-      definition?.personal === undefined
-        ? this.searched(event.data, fixed, context, place)
-        : this.unsearched(this.#withoutDeclared(event, definition, stored, origin), fixed, place);
-    if (data !== event.data && stored.hasForeignSteps) throw foreignStepsError(type, offset);
+      definition === undefined
+        ? this.#undefinedEvent(event, origin)
+        : this.#definedEvent(event, definition, stored, origin);
+    if (data !== event.data && stored.hasForeignSteps) throw foreignStepsError(type, origin.offset);
     if (data !== event.data && stored.hasDropped !== true) this.check?.event(type, event.data, data);
-    if (this.isGone(stream, { ...place, place: 'stream' }))
-      return { ...event, data, stream: undefined, position: undefined };
+    if (this.places.losesStream(stream, origin)) return { ...event, data, stream: undefined, position: undefined };
     return data === event.data ? event : { ...event, data };
   }
 
-  meta(meta: Meta, { offset, isOwn }: Pick<Origin, 'offset' | 'isOwn'>): Meta {
-    const place = { offset, place: 'meta' } as const;
-    const { inMeta } = this.#declared;
-    if (inMeta.size === 0) return this.searched(meta, WITHOUT_CODEC, isOwn || [meta], place);
-    const masked = this.#declared.meta(meta, offset);
+  meta(meta: Meta, site: Pick<Origin, 'offset' | 'isOwn'>): Meta {
+    const { places } = this;
+    const masked = this.declared.meta(meta, site.offset);
     this.#findings.hasDeclaredValues ||= masked !== meta;
-    const partOf = (isDeclared: boolean): Meta =>
-      Object.fromEntries(Object.entries(masked).filter(([name]) => inMeta.has(name) === isDeclared));
-    const declared = partOf(true);
-    const others = partOf(false);
-    const exact = this.unsearched(declared, WITHOUT_CODEC, place);
-    const searched = this.searched(others, WITHOUT_CODEC, isOwn || [meta], place);
-    return exact === declared && searched === others ? masked : { ...exact, ...searched };
+    const given = givenMeta(masked);
+    if (Object.keys(given).length === 0) return masked;
+    const isDeclared = this.declared.isOwn(this.#settings.personalMeta, meta, undefined, site.offset);
+    const link = isDeclared ? 'own' : places.linkOf(given, site.isOwn);
+    const erased = places.withoutTexts(IN_META, given, link, site);
+    // Only `meta` that names the person counts here. Otherwise it may describe someone else, such as a clerk.
+    if (!this.#isMetaDeclared && places.hasUnknownValue(given, places.linkOf(given)))
+      places.found.add(IN_META, site, 'keep');
+    if (erased === given) return masked;
+    return { ...Object.fromEntries(Object.entries(masked).filter(([name]) => !Object.hasOwn(given, name))), ...erased };
   }
 
-  /** Replaces an event's declared personal fields. Also searches undefined fields, which no declaration can name. */
-  #withoutDeclared(event: AnyEvent, definition: EventDefinition, stored: StoredEventType, origin: Origin): Row {
-    const masked = this.#declared.event(event, definition, stored, origin);
-    this.#findings.hasDeclaredValues ||= masked !== event.data;
-    const toPresent = (data: Row): Row => stored.toPresent(data, origin);
-    return withoutHiddenTexts(masked, this.everywhere, stored.fixed ?? WITHOUT_CODEC, toPresent);
+  /** True if the declaration of `meta` erases a user as its `actor`. */
+  losesActor(user: unknown, offset: number): boolean {
+    return this.declared.meta({ actor: String(user) }, offset)['actor'] !== String(user);
   }
 
-  /**
-   * Replaces the erased strings in data without declared personal fields.
-   *
-   * @param context true if the data are about the erased row; otherwise, values to search for a mention of that row
-   */
-  searched<A>(data: A, fixed: FixedTexts, context: true | readonly unknown[], place: Place): A {
-    if (!this.all.occursIn(data, fixed)) return data;
-    const isAbout = context === true || this.everywhere.isIn(context, fixed) || this.#keys.isIn(context, fixed);
-    const certain = this.everywhere.replace(data, fixed);
-    const replaced = isAbout ? this.all.replace(data, fixed) : certain;
-    if (isAbout) this.listReplaced(certain, fixed, place);
-    this.#listKept(replaced, fixed, place);
-    return replaced;
+  #undefinedEvent({ data, stream }: AnyEvent, origin: Origin): Row {
+    const link = this.places.linkOf([data, partsOfStream(stream)], origin.isOwn);
+    if (this.places.hasUnknownValue(data, link)) this.places.found.add(IN_UNDEFINED, origin, 'keep');
+    return this.places.withoutTexts(IN_UNDEFINED, data, link, origin);
   }
 
-  /** In data that declare their personal fields, only texts that the caller has chosen are replaced. */
-  unsearched<A>(data: A, fixed: FixedTexts, place: Place): A {
-    const replaced = this.#chosen.replace(data, fixed);
-    if (this.everywhere.isIn(replaced, fixed))
-      this.#findings.addDoubt({ ...place, reason: 'undeclared', isReplaced: false });
-    return replaced;
+  #definedEvent(event: AnyEvent, definition: EventDefinition, stored: StoredEventType, origin: Origin): Row {
+    const { places, declared } = this;
+    const { shape, personal } = definition;
+    const toCurrent = (data: Row): Row => stored.toPresent(data, origin);
+    const current = toCurrent(event.data);
+    const isDeclared = declared.isOwn(personal, current, event.stream, origin.offset);
+    const mayChange = isDeclared || places.namesFieldOf(inEvent(stored.name!)) || places.hasValue(event.data, 'own');
+    if (!mayChange && !places.hasValue(current, 'own')) return event.data;
+    const link = isDeclared ? 'own' : places.linkOf([current, event.data, partsOfStream(event.stream)], origin.isOwn);
+    const fields = declared.replacements(personal, current, event.stream, origin.offset);
+    this.#findings.hasDeclaredValues ||= withFields(current, fields, shape) !== current;
+    const ofOthers = declared.fieldsOfOthers(personal, current, event.stream, origin.offset);
+    const fixed = fixedTextsOf(shape);
+    const named: FieldValue[] = [];
+    for (const [field, value] of Object.entries(current)) {
+      if (fields.some(([name]) => name === field)) continue;
+      const place = [inEvent(stored.name!), field] as const;
+      const ofField = ofOthers.includes(field) ? 'none' : link;
+      if (ofField === 'own' && places.losesField(place, value, fixed))
+        named.push(places.replacement(place, current, shape));
+      else if (places.hasValue(value, ofField, fixed))
+        places.erases(fieldsOf(shape).includes(field) ? place : IN_UNDEFINED, value, ofField, origin, fixed);
+    }
+    const masked = declared.event(event, current, [...fields, ...named], definition, stored, origin);
+    if (equalPlain(current, event.data)) return masked;
+    const texts = link === 'own' ? places.all : places.distinctive;
+    const erased = withoutHiddenTexts(masked, texts, stored.fixed ?? WITHOUT_CODEC, toCurrent);
+    if (erased === masked || (link === 'own' && places.isNamed(IN_UNDEFINED))) return erased;
+    places.found.add(IN_UNDEFINED, origin, link === 'own' ? 'eraseIn' : 'keep');
+    return masked;
   }
+}
 
-  /** Adds the short and shared strings that are replaced in `data` to the receipt's `unsure` list. */
-  listReplaced(data: unknown, fixed: FixedTexts, place: Place): void {
-    for (const [reason, texts] of this.#doubtful)
-      if (texts.isIn(data, fixed)) this.#findings.addDoubt({ ...place, reason, isReplaced: true });
-  }
-
-  /** Adds the erased strings that remain in `data` to the receipt's `unsure` list. */
-  #listKept(data: unknown, fixed: FixedTexts, place: Place): void {
-    const reasons: ErasureDoubt['reason'][] = this.#doubtful.flatMap(([reason, texts]) =>
-      texts.isIn(data, fixed) ? [reason] : [],
-    );
-    if (this.everywhere.occursIn(data, fixed) || (reasons.length === 0 && this.all.occursIn(data, fixed)))
-      reasons.push('spared');
-    for (const reason of reasons) this.#findings.addDoubt({ ...place, reason, isReplaced: false });
-  }
+/** The properties of `meta` that come from the program. */
+export function givenMeta(meta: Meta): Meta {
+  const own = meta['command'] === undefined ? OWN_META : [...OWN_META, ...OF_COMMANDS];
+  return Object.fromEntries(Object.entries(meta).filter(([name]) => !own.includes(name)));
 }
 
 function foreignStepsError(event: string, offset: number): MemoirError {

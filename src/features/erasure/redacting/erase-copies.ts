@@ -4,9 +4,9 @@ import type { Redactor } from './redactor.js';
 import { unknownFieldsOf } from '../../../codecs/values/unknown-fields.js';
 import type { ErasedValues } from '../texts/old-texts.js';
 import type { Row } from '../../../codecs/definitions/index-definition.js';
-import { systemTableOf, type SystemTable } from '../../../codecs/schema/table-roles.js';
+import { COMMAND_IDS, systemTableOf, type SystemTable } from '../../../codecs/schema/table-roles.js';
 
-/** Replaces the old texts in the copies of events, or in the rows of a projection that cannot be folded again. */
+/** Erases values from the copies of events, or in the rows of a projection that cannot be folded again. */
 export function eraseCopies(tx: OpenTransaction, name: string, redactor: Redactor): void {
   const { engine } = tx;
   const table = engine.tables.get(name)!;
@@ -18,6 +18,7 @@ export function eraseCopies(tx: OpenTransaction, name: string, redactor: Redacto
     if (copy === undefined || table.findConflict(slot, copy) !== undefined) {
       engine.remove(table, slot);
       if (system?.keySuffix !== undefined) storeAgain(tx, system, redactor.copy(name, row!));
+      if (name === COMMAND_IDS) tx.writer(name).put(redactor.copy(name, row!));
       continue;
     }
     guardRow(copy, tx.guards);

@@ -7,10 +7,10 @@ import { systemTableOfRow } from '../../../codecs/schema/table-roles.js';
 import { changeInline } from '../older-schemas/inline-values.js';
 import type { StoredNames } from '../older-schemas/stored-names.js';
 import { commandOfTimer, type CommandData, type TimerRow } from '../../timers/timer-row.js';
-import { ERASED_TEXT } from '../texts/old-texts.js';
+import { erasedCommandKey, erasedId, ERASED_TEXT, isErasedId } from '../../../log/erasure/erased-ids.js';
+import { IN_RESULTS, IN_UNDEFINED } from '../places/place-names.js';
 import { ERASED_DIGEST } from '../../sessions/outcomes.js';
 import type { RecordRedactor } from './record-redactor.js';
-import { timerKeyIn } from './timer-keys.js';
 
 /** True for a row of a system table with copies of events, names of streams, or outcomes of commands. */
 export function isEventCopy(table: string, row: Row): boolean {
@@ -30,18 +30,24 @@ export function redactedCopy(
   const hasEvent = copies === 'events';
   let row = given;
   if (hasEvent && commandOfTimer(given as EventRow) !== undefined) {
-    const data = records.timerData(given['data'] as CommandData, origin);
+    const data = records.timerData(commandOfTimer(given as EventRow)!, given['data'] as CommandData, origin);
     if (data !== given['data']) row = withUnknownValues({ ...given, data }, unknownValuesOf(given));
   } else if (hasEvent) row = withRedactedData(given as EventRow, redactor, origin, names);
+  const { stream } = row as EventRow;
+  const losesStream = redactor.places.losesStream(stream, origin);
   const fields =
     copies === 'outcomes'
-      ? fieldsOfOutcome(table, row, redactor)
+      ? fieldsOfOutcome(table, row, redactor, origin)
       : {
           // Deliveries of a stream stay in order, under its new name.
-          stream: redactor.everywhere.replace(row['stream']),
+          stream: losesStream ? erasedId(stream!) : stream,
           ...(hasEvent && fieldsOfEvent(given, row as EventRow, redactor, origin)),
-          ...(role.owner === 'effects' && fieldsOfDelivery(row as DeliveryRow, redactor)),
-          ...(role.owner === 'timers' && fieldsOfTimer(given, row as TimerRow, redactor)),
+          ...(role.owner === 'effects' && fieldsOfDelivery(row as DeliveryRow, redactor, origin)),
+          ...(role.owner === 'timers' && {
+            timerKey: redactor.timerKeys.key((row as TimerRow).timerKey, origin, contentOf(given), contentOf(row)),
+            // Detach the timer's event from an erased stream, like that stream's earlier events.
+            stream: losesStream ? undefined : stream,
+          }),
         };
   const changed = Object.entries(fields).filter(([name, value]) => value !== row[name]);
   if (changed.length === 0) return row;
@@ -62,55 +68,65 @@ function withRedactedData(row: EventRow, redactor: DataRedactor, origin: Origin,
     return redacted;
   };
   // A declared field is replaced as a whole.
-  const nested = (value: unknown, field: string): unknown =>
-    isChanged && redactor.personalFields(stored).includes(field) ? undefined : redactor.everywhere.replace(value);
+  const nested = (value: unknown, field: string): unknown => {
+    if (isChanged && redactor.personalFields(stored).includes(field)) return undefined;
+    const link = isChanged ? 'own' : redactor.places.linkOf([row.data, value]);
+    return redactor.places.withoutTexts(IN_UNDEFINED, value, link, origin);
+  };
   return changeInline(row, { object, nested }, 'data');
 }
 
 function fieldsOfEvent(given: Row, row: EventRow, redactor: DataRedactor, origin: Origin): Row {
-  const { everywhere, timerKeys } = redactor;
+  const { places, timerKeys } = redactor;
   const meta = redactor.meta(row.meta, origin);
-  timerKeys.removeLostTexts(timerKeyIn(meta), given, row);
   const parked = given['parked'] as Row | undefined;
   // Redact the whole error, since it can quote the event in a form that no search finds.
-  const losesError = parked !== undefined && (row !== given || meta !== row.meta);
+  const losesError =
+    parked !== undefined &&
+    (row !== given ||
+      meta !== row.meta ||
+      places.erases(IN_RESULTS, parked['error'], places.linkOf([row.data, parked['error']]), origin));
   return {
-    meta: timerKeys.replaceIn(meta),
-    id: everywhere.isIn(row.id) ? undefined : row.id,
-    parked: losesError ? { ...parked, error: ERASED_TEXT } : everywhere.replace(parked),
+    meta: timerKeys.inMeta(meta, origin, contentOf(given), contentOf(row)),
+    id: row.id && places.id(row.id, origin),
+    parked: losesError && parked['error'] !== ERASED_TEXT ? { ...parked, error: ERASED_TEXT } : parked,
   };
 }
 
-function fieldsOfDelivery({ key }: DeliveryRow, { everywhere }: DataRedactor): Row {
+/** The data of an event, or the input of a command without its declarations. */
+function contentOf(row: Row): unknown {
+  const { data } = row as TimerRow;
+  return commandOfTimer(row as TimerRow) === undefined ? data : data['input'];
+}
+
+function fieldsOfDelivery({ key }: DeliveryRow, { places }: DataRedactor, origin: Origin): Row {
   return {
     // Redact only the batch id, the last part of `effect:time:place:id`.
-    key: key.replace(/(?<=^(?:[^:]*:){3}).*/s, (id) => everywhere.replace(id)),
+    key: key.replace(/(?<=^(?:[^:]*:){3}).*/s, (id) => places.id(id, origin)),
   };
 }
 
-function fieldsOfTimer(given: Row, row: TimerRow, { everywhere, timerKeys }: DataRedactor): Row {
-  const { stream } = row;
-  const key = everywhere.replace(row.timerKey);
-  timerKeys.removeLostTexts(key, given, row);
-  return {
-    timerKey: timerKeys.replace(key),
-    // Detach the timer's event from an erased stream, like that stream's earlier events.
-    stream: everywhere.isIn(stream) ? undefined : stream,
-  };
-}
-
-/** Redacts a command's outcome. A result with an erased string is replaced entirely, since it often copies the row. */
-function fieldsOfOutcome(table: string, row: Row, redactor: DataRedactor): Row {
-  const { user, id, digest, value, refusal } = row;
-  const isDeclared = redactor.outcomes.has(table, row);
-  const hasOldText = (data: unknown): boolean => redactor.everywhere.isIn(data) || redactor.hasDoubtfulText(data);
-  const isPersonal = (data: unknown): boolean => data !== undefined && (isDeclared || hasOldText(data));
+/** Redacts a command's outcome. A result is replaced entirely, since it often copies the row. */
+function fieldsOfOutcome(table: string, row: Row, redactor: DataRedactor, origin: Origin): Row {
+  const { places } = redactor;
+  const { digest, value, refusal } = row;
+  const { user, id } = row as { readonly user: string; readonly id?: string };
   const { code, ...details } = (refusal ?? {}) as Row;
+  const isActor = redactor.losesActor(user, origin.offset);
+  const link = isActor ? 'own' : places.linkOf([user, value, details]);
+  const losesUser = isActor || places.erases(IN_RESULTS, user, places.linkOf(user), origin);
+  const losesId = id !== undefined && places.id(id, origin) !== id;
+  const isErased = losesUser || redactor.outcomes.has(table, row);
+  const loses = (data: unknown): boolean => isErased || places.erases(IN_RESULTS, data, link, origin);
+  const [newUser, newId] =
+    id !== undefined && !isErasedId(id) && (losesUser || losesId)
+      ? erasedCommandKey(user, id)
+      : [losesUser ? ERASED_TEXT : user, id];
   return {
-    user: redactor.everywhere.replace(user),
-    id: redactor.everywhere.replace(id),
-    digest: isDeclared && digest !== undefined ? ERASED_DIGEST : digest,
-    value: isPersonal(value) ? ERASED_TEXT : value,
-    refusal: Object.values(details).some(isPersonal) ? { code } : refusal,
+    user: newUser,
+    id: newId,
+    digest: isErased && digest !== undefined ? ERASED_DIGEST : digest,
+    value: value !== undefined && loses(value) ? ERASED_TEXT : value,
+    refusal: Object.keys(details).length > 0 && loses(details) ? { code } : refusal,
   };
 }

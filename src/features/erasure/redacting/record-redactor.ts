@@ -1,13 +1,14 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import { equalPlain } from '../../../codecs/values/equality.js';
 import { getOwn } from '../../../codecs/values/plain-data.js';
+import { ERASED_TEXT } from '../../../log/erasure/erased-ids.js';
 import type { StoredRecording, StoredRule } from '../../recorded-commands/stored-record.js';
 import type { CommandData } from '../../timers/timer-row.js';
 import type { Findings } from '../findings.js';
+import type { Link } from '../places/place-eraser.js';
+import { inCommand } from '../places/place-names.js';
 import type { RecordedRules } from '../targets/recorded-rules.js';
 import { withFields } from '../targets/row-patches.js';
-import { WITHOUT_CODEC } from '../texts/fixed-texts.js';
-import { ERASED_TEXT } from '../texts/old-texts.js';
 import type { DataRedactor, Origin } from './data-redactor.js';
 
 /** The input or the user of a record, with the declarations that still apply to it. */
@@ -16,7 +17,7 @@ interface Declared {
   readonly rules: readonly StoredRule[] | undefined;
 }
 
-/** Erases values from recorded commands, by the declarations in the records and by searching for old texts. */
+/** Erases values from recorded commands, by the declarations in the records, or because `eraseIn` names them. */
 export class RecordRedactor {
   readonly #data: DataRedactor;
   readonly #rules: RecordedRules;
@@ -30,16 +31,18 @@ export class RecordRedactor {
 
   /** Redacts a command record. Returns the same record if nothing changes, and otherwise a copy marked incomplete. */
   record(record: StoredRecording, origin: Origin): StoredRecording {
-    const { offset } = origin;
-    const place = { offset, place: 'meta' } as const;
-    const context = origin.isOwn || [record.id, record.user, record.input];
-    const search = (data: unknown) => this.#data.searched(data, WITHOUT_CODEC, context, place);
-    const replaceChosen = (data: unknown) => this.#data.unsearched(data, WITHOUT_CODEC, place);
-    const redactInput = record.inputRules === undefined ? search : replaceChosen;
-    const input = this.#redacted({ data: record.input, rules: record.inputRules }, offset, redactInput);
-    const user = this.#user(record, origin, search);
+    const { places } = this.#data;
+    const place = inCommand(record.name);
+    const user = this.#user(record, origin);
+    const given = { data: record.input, rules: record.inputRules };
+    const isUser = (user.data as Row)['id'] !== record.user.id;
+    const link = isUser ? 'own' : this.#linkOf(given, record.user.id, origin);
+    let input = this.#withoutDeclared(given, origin.offset);
+    const left = [input.data, input.rules?.map(({ key }) => key)];
+    if (this.#losesUndeclared(place, input, link, origin) || places.erases(place, left, link, origin))
+      input = { data: undefined, rules: undefined };
     const parts = {
-      id: search(record.id),
+      id: places.id(record.id, origin),
       input: input.data,
       inputRules: input.rules,
       user: user.data,
@@ -49,15 +52,15 @@ export class RecordRedactor {
     return isSame ? record : markedAsErased({ ...record, ...parts } as StoredRecording);
   }
 
-  /** Redacts the data of a timer that runs a command. Returns the same object if nothing changes. */
-  timerData(data: CommandData, { offset, isOwn }: Origin): CommandData {
+  /** Redacts the data of a timer that runs a command. The input keeps its form, so that the command can still run. */
+  timerData(name: string, data: CommandData, origin: Origin): CommandData {
+    const { places } = this.#data;
     const { input: given, inputRules: rules } = data;
-    const place = { offset, place: 'meta' } as const;
-    const { data: input, rules: inputRules } = this.#redacted({ data: given, rules }, offset, (value) =>
-      rules === undefined
-        ? this.#data.searched(value, WITHOUT_CODEC, isOwn || [given], place)
-        : this.#data.unsearched(value, WITHOUT_CODEC, place),
-    );
+    const link = this.#linkOf({ data: given, rules }, undefined, origin);
+    const { data: declared, rules: inputRules } = this.#withoutDeclared({ data: given, rules }, origin.offset);
+    const place = inCommand(name);
+    if (rules === undefined && places.hasUnknownValue(given, link)) places.found.add(place, origin, 'keep');
+    const input = places.withoutTexts(place, declared, link, origin);
     if (input === given && inputRules === rules) return data;
     this.#findings.hasDeclaredValues ||= rules !== undefined;
     return inputRules === undefined ? { input } : { input, inputRules };
@@ -73,25 +76,41 @@ export class RecordRedactor {
     );
   }
 
-  /** Redacts the recorded user. The id is treated like `meta.actor`; if it is erased, so are all other fields. */
-  #user({ user, userRules }: StoredRecording, origin: Origin, search: (data: unknown) => unknown): Declared {
-    const { actor = ERASED_TEXT } = this.#data.meta({ actor: String(user.id) }, origin);
-    const redacted = this.#redacted({ data: user, rules: userRules }, origin.offset, search);
-    const { id = ERASED_TEXT } = redacted.data as Row;
-    if (id !== user.id) return { data: { id }, rules: undefined };
-    return actor === String(id) ? redacted : { data: { id: actor }, rules: undefined };
+  #linkOf({ data, rules = [] }: Declared, user: unknown, { offset, isOwn }: Origin): Link {
+    if (rules.some((rule) => this.#rules.applies(rule, offset))) return 'own';
+    return this.#data.places.linkOf([user, data], isOwn);
   }
 
-  #redacted({ data: given, rules }: Declared, offset: number, replaceTexts: (data: unknown) => unknown): Declared {
-    if (rules === undefined || rules.length === 0) return { data: replaceTexts(given), rules };
+  /** As `PlaceEraser.erases`, for an input without a declaration: no search can tell which values are personal. */
+  #losesUndeclared(place: string, { data, rules }: Declared, link: Link, origin: Origin): boolean {
+    const { places } = this.#data;
+    if (rules !== undefined || !places.hasUnknownValue(data, link)) return false;
+    if (link === 'own' && places.isNamed(place)) return true;
+    places.found.add(place, origin, link === 'own' ? 'eraseIn' : 'keep');
+    return false;
+  }
+
+  /** Redacts the recorded user. The id is treated like `meta.actor`; if it is erased, so are all other fields. */
+  #user({ name, user, userRules }: StoredRecording, origin: Origin): Declared {
+    const { places, declared } = this.#data;
+    const { actor = ERASED_TEXT } = declared.meta({ actor: String(user.id) }, origin.offset);
+    const redacted = this.#withoutDeclared({ data: user, rules: userRules }, origin.offset);
+    const { id = ERASED_TEXT } = redacted.data as Row;
+    if (id !== user.id || actor !== String(id)) return { data: { id: id === user.id ? actor : id }, rules: undefined };
+    const link = this.#linkOf({ data: user, rules: userRules }, undefined, { ...origin, isOwn: false });
+    if (!places.erases(inCommand(name), redacted.data, link, origin)) return redacted;
+    return { data: { id: places.hasValue(id, link) ? ERASED_TEXT : id }, rules: undefined };
+  }
+
+  #withoutDeclared({ data: given, rules }: Declared, offset: number): Declared {
+    if (rules === undefined || rules.length === 0) return { data: given, rules };
     const fields = rules.flatMap((rule) => this.#rules.replacements(rule, given as Row, offset));
-    let data = replaceTexts(withFields(given as Row, fields, undefined)) as Row;
+    let data = withFields(given as Row, fields, undefined);
     // A rule holds a copy of its row's key, so remove the rule if that key is erased. Also erase the rule's fields,
     // since no later erasure could find them.
     const losesKey = (rule: StoredRule): boolean =>
       this.#rules.isGone(rule, offset) ||
-      rule.keyFields.some((name) => !equalPlain(getOwn(data, name), getOwn(given as Row, name))) ||
-      (rule.keyFields.length === 0 && this.#data.everywhere.isIn(rule.key));
+      rule.keyFields.some((name) => !equalPlain(getOwn(data, name), getOwn(given as Row, name)));
     let kept = rules;
     for (let lost = kept.find(losesKey); lost !== undefined; lost = kept.find(losesKey)) {
       const all = lost.fields.map(([name, , value]) => [name, value] as const);

@@ -19,10 +19,13 @@ import type { ReplacementCheck } from '../texts/check-replacements.js';
 import { DataRedactor, type Origin } from './data-redactor.js';
 import { allRules } from '../targets/declared-fields.js';
 import type { ErasureParts } from '../erasure-parts.js';
-import { keyId, type CommittedPlan, type ErasurePlan, type RowPatch } from '../targets/erasure-plan.js';
+import { keyId, rowId, type CommittedPlan, type ErasurePlan, type RowPatch } from '../targets/erasure-plan.js';
 import { isEventCopy, redactedCopy } from './event-copies.js';
 import { Findings } from '../findings.js';
-import { fixedTextsOf, WITHOUT_CODEC } from '../texts/fixed-texts.js';
+import { PlaceEraser } from '../places/place-eraser.js';
+import { IN_UNDEFINED, inProjection } from '../places/place-names.js';
+import { TablePlaces } from '../places/table-places.js';
+import { fixedTextsOf } from '../texts/fixed-texts.js';
 import { patchedRow, RowPatches, withFields } from '../targets/row-patches.js';
 import { changeInline, isInlineName } from '../older-schemas/inline-values.js';
 import { SAME_NAMES, type StoredNames, type StoredTable } from '../older-schemas/stored-names.js';
@@ -40,14 +43,16 @@ export class Redactor {
   last = Infinity;
   readonly findings = new Findings();
   readonly patches = new RowPatches();
+  readonly places: PlaceEraser;
+  /** The projection that each table of a projection belongs to. */
+  readonly owners: Map<string, string>;
   /** The tables of projections whose rows are searched for the texts, in the states before an offset. */
   readonly searched: Map<string, number>;
   /** Set for the erasure of a store's own data; replicas and followers see only defined tables. */
   undefinedTables: UndefinedTables | undefined;
   readonly #plan: ErasurePlan;
   readonly #tables: ErasureParts['engine']['tables'];
-  /** The tables of projections. */
-  readonly #folded: ReadonlySet<string>;
+  readonly #inTables: TablePlaces;
   readonly #data: DataRedactor;
   readonly #records: RecordRedactor;
   /** The offsets of batches about the erased row, as needed to redact copies of their events or `meta`. */
@@ -59,11 +64,17 @@ export class Redactor {
     const { findings, patches } = this;
     this.#plan = plan;
     this.#tables = engine.tables;
-    this.#folded = new Set(settings.projections.flatMap(({ tables }) => [...tables.keys()]));
+    const projections: readonly ProjectionDefinition[] = settings.projections;
+    this.owners = new Map(
+      projections.flatMap(({ name, tables }) => Array.from(tables.keys(), (table) => [table, name] as const)),
+    );
+    const places = new PlaceEraser(plan);
+    this.places = places;
+    this.#inTables = new TablePlaces({ settings, engine }, places, patches);
     for (const patch of plan.patches) patches.add(patch);
     for (const [input, offset] of plan.touched ?? []) findings.touch(input, offset);
     this.searched = new Map(plan.searched.map(([table, before = Infinity]) => [table, before]));
-    this.#data = new DataRedactor(plan, { settings, patches, findings });
+    this.#data = new DataRedactor(plan, { settings, patches, findings, places });
     this.#records = new RecordRedactor(this.#data, new RecordedRules(patches, engine.tables), findings);
     this.#ownBatches = new Set(plan.ownBatches);
     this.#hasRules = allRules(settings).some(({ table }) => patches.hasTable(table));
@@ -110,19 +121,14 @@ export class Redactor {
     this.#data.check = check;
   }
 
-  /** True if data, such as the name of an event stream, have a text that is replaced everywhere. */
-  hasText(data: unknown): boolean {
-    return this.#data.everywhere.isIn(data);
-  }
-
-  /** Replaces the texts that are searched for everywhere. */
+  /** Cleans a text that is not stored yet, such as the error of a delivery that was running during the erasure. */
   text(text: string): string {
-    return this.#data.everywhere.replace(text);
+    return this.places.distinctive.replace(text);
   }
 
   /** Erases values from the `meta` of a transaction that has no batch yet. */
-  meta(meta: Meta): Meta {
-    return this.#data.meta(meta, { offset: this.last, isOwn: false });
+  meta(meta: Meta, offset = this.last): Meta {
+    return this.#data.meta(meta, { offset, isOwn: false });
   }
 
   /** Returns the same batch if it has no erased value. */
@@ -136,7 +142,7 @@ export class Redactor {
     if (this.#records.erasesDeclared(record, erased, batch.offset)) {
       this.findings.hasDeclaredValues = true;
       this.#data.outcomes.addFrom(batch);
-    }
+    } else if (erased.input !== record.input) this.#data.outcomes.addFrom(batch);
     const redacted = this.#batchWithoutRecord(rest, origin, names);
     // Changes only to projection rows do not make the command record incomplete.
     const isBatchChanged = this.findings.changed.has(batch.offset) && differsBeyondOldOutcomes(rest, redacted);
@@ -165,13 +171,13 @@ export class Redactor {
     const changes = mapChanged(batch.changes, (change) => this.#change(change, offset, names));
     const events = mapChanged(batch.events, (event) => this.#event(event, origin, names));
     keepOmissions(batch.events, events);
-    const meta = this.#data.timerKeys.replaceIn(this.#meta(batch, origin));
-    const isIdGone = batch.hasGeneratedId !== true && this.#data.isGone(batch.id, { offset, place: 'id' });
-    const hasOtherLabels = meta !== batch.meta || isIdGone;
+    const meta = this.#data.timerKeys.inMeta(this.#meta(batch, origin), origin);
+    const id = batch.id === undefined || batch.hasGeneratedId === true ? batch.id : this.places.id(batch.id, origin);
+    const hasOtherLabels = meta !== batch.meta || id !== batch.id;
     if (hasOtherLabels) this.findings.touchLabels(batch);
     if (hasOtherLabels || events !== batch.events) this.findings.changed.add(offset);
     else if (changes === batch.changes) return batch;
-    return createBatch({ ...batch, id: isIdGone ? undefined : batch.id, changes, events, meta });
+    return createBatch({ ...batch, id, changes, events, meta });
   }
 
   /**
@@ -183,28 +189,29 @@ export class Redactor {
     const table = names.table(stored);
     if (table === undefined) {
       if (names.isDroppedAs(stored, this.#plan.patches[0].table) && this.#isErasedKey(key)) return undefined;
-      return this.undefinedTables === undefined ? row : this.undefinedTables.row(stored, key, row, names);
+      return this.undefinedTables === undefined ? row : this.undefinedTables.row(stored, key, row, offset, names);
     }
     let redacted: Row | undefined = row;
     for (const patch of offset < this.last ? this.patches.at(table.name, key, offset) : [])
-      redacted = redacted && patch.fields && this.#patched(redacted, patch, table);
-    redacted &&= this.#withoutTexts({ table, key, row: redacted }, offset, names);
+      redacted = redacted && patch.fields && this.#patched(redacted, patch, table, offset);
+    redacted &&= this.#inPlaces({ table, key, given: row, row: redacted }, offset, names);
     if (redacted !== undefined && redacted !== row && table.hasDropped !== true)
       this.#data.check?.row(table.name, row, redacted);
     return redacted;
   }
 
   /** Redacts a row for which `isEventCopy` is true. Its key may change. */
-  copy(table: string, row: Row, names = SAME_NAMES): Row {
-    const { offset, at, meta } = row as Pick<AnyBatch, 'offset' | 'at' | 'meta'>;
+  copy(table: string, row: Row, names = SAME_NAMES, state = this.last - 1): Row {
+    const { offset = state, at, meta } = row as Partial<Pick<AnyBatch, 'offset'>> & Pick<AnyBatch, 'at' | 'meta'>;
     const origin = { offset, at, meta, isOwn: this.#ownBatches.has(offset) };
     return redactedCopy(table, row, this.#data, this.#records, origin, names);
   }
 
   /** Applies a patch. In the erased row, also redacts undefined fields, which the caller cannot list in `fields`. */
-  #patched(row: Row, patch: RowPatch, table: StoredTable): Row {
+  #patched(row: Row, patch: RowPatch, table: StoredTable, offset: number): Row {
     const { name, namesOf, droppedAs, withoutDropped, removed, fixed } = table;
-    const { all } = this.#data;
+    const inUndefined = (value: unknown): unknown =>
+      this.places.withoutTexts(IN_UNDEFINED, value, 'own', { offset }, fixed);
     const isErasedRow = patch === this.patches.all[0];
     const erased = patch.where === undefined ? patch.fields!.map(([field]) => field) : [];
     const replaced = [...erased.flatMap(namesOf), ...erased.flatMap(droppedAs)];
@@ -221,44 +228,53 @@ export class Redactor {
         : [];
       return withFields(
         patched,
-        others.map((one) => [one, all.replace(patched[one], fixed)]),
+        others.map((one) => [one, inUndefined(patched[one])]),
         undefined,
       );
     };
     const nested = (value: unknown, field: string): unknown => {
       if (replaced.includes(field)) return undefined;
-      return isErasedRow ? all.replace(value) : value;
+      return isErasedRow ? inUndefined(value) : value;
     };
     return changeInline(row, { object, nested });
   }
 
-  #withoutTexts(
-    { table, key, row }: { table: StoredTable; key: unknown; row: Row },
+  /** Applies `eraseIn` to a row of a system table or a projection, and searches what is left of any row. */
+  #inPlaces(
+    { table, key, given, row }: { table: StoredTable; key: unknown; given: Row; row: Row },
     offset: number,
     names: StoredNames,
-  ) {
-    const { everywhere } = this.#data;
+  ): Row | undefined {
+    const { places } = this;
     const { name } = table;
     const state = this.#tables.get(name);
     if (isEventCopy(name, row) && (state === undefined || systemTableOf(state) !== undefined)) {
-      const copy = this.copy(name, row, names);
+      const copy = this.copy(name, row, names, offset);
       return copy === row || equalPlain(state?.keyOf(copy), state?.keyOf(row)) ? copy : undefined;
     }
-    const fixed = state && fixedTextsOf(state.definition.shape);
-    if (!everywhere.isIn(withUnknownFields(row), fixed)) return row;
-    if (offset < (this.searched.get(name) ?? 0) || (this.#folded.has(name) && table.isOutdated)) {
-      this.findings.changedBySearch.add(name);
-      if (everywhere.isIn(key, fixed)) {
-        this.findings.removedBySearch.add(name);
-        return undefined;
-      }
-      const replace = <A>(value: A): A => everywhere.replace(value, fixed);
-      return changeInline(row, { object: replace, nested: replace });
+    const projection = this.owners.get(name);
+    if (projection === undefined) {
+      if (systemTableOf(state) === undefined) this.#inTables.search(table, key, given, row, offset);
+      return row;
     }
-    // An older version of the folds may have copied the text from a table that they no longer read.
-    if (this.#folded.has(name)) this.findings.touchTable(name, offset);
-    else this.findings.addRemaining(name, key);
-    return row;
+    const fixed = state && fixedTextsOf(state.definition.shape);
+    const whole = withUnknownFields(row);
+    if (offset >= (this.searched.get(name) ?? 0) && !table.isOutdated) {
+      // An older version of the folds may have copied the text from a table that they no longer read.
+      if (places.distinctive.isIn(whole, fixed)) this.findings.touchTable(name, offset);
+      return row;
+    }
+    if (!places.all.isIn(whole, fixed)) return row;
+    const site = { offset, row: rowId(name, key) };
+    if (!places.erases(inProjection(projection), whole, places.linkOf(withUnknownFields(given)), site, fixed))
+      return row;
+    this.findings.changedBySearch.add(name);
+    if (places.all.isIn(key, fixed)) {
+      this.findings.removedBySearch.add(name);
+      return undefined;
+    }
+    const replace = <A>(value: A): A => places.all.replace(value, fixed);
+    return changeInline(row, { object: replace, nested: replace });
   }
 
   #isErasedKey(key: unknown): boolean {
@@ -272,17 +288,16 @@ export class Redactor {
     const inTable = changes.filter((change) => names.table(change.table)?.name === table);
     // The batch is about the erased row only if it changed no other row of the table, whose strings it may contain.
     const isOwn = inTable.length === 1 && this.#isErasedKey(inTable[0]!.key);
-    if (isOwn && (this.#data.hasDoubtfulText(meta) || changes.some((change) => this.#isDoubtfulCopy(change))))
-      this.#ownBatches.add(offset);
+    if (isOwn && changes.some((change) => this.#hasEventCopy(change))) this.#ownBatches.add(offset);
     // The event and the `meta` of a timer come from the batch that has scheduled it.
     const fired = changes.find((change) => isFiring(batch, change))?.before;
     if (fired !== undefined && this.#ownBatches.has(fired['offset'] as number)) this.#ownBatches.add(offset);
     return { offset, at, meta, isOwn: isOwn || this.#ownBatches.has(offset) };
   }
 
-  #isDoubtfulCopy({ table, after }: AnyChange): boolean {
+  #hasEventCopy({ table, after }: AnyChange): boolean {
     const copies = after && systemTableOfRow(table, after)?.copies;
-    return copies !== undefined && copies !== 'outcomes' && this.#data.hasDoubtfulText(after);
+    return copies === 'events';
   }
 
   #change(change: AnyChange, offset: number, names: StoredNames): AnyChange | undefined {
@@ -290,15 +305,10 @@ export class Redactor {
     const before = change.before && this.row(table, key, change.before, offset - 1, names);
     const after = change.after && this.row(table, key, change.after, offset, names);
     if (before === change.before && after === change.after) return change;
-    if (change.after !== undefined && systemTableOfRow(table, change.after)?.copies === 'outcomes')
-      this.#data.listReplaced([change.after['value'], change.after['refusal']], WITHOUT_CODEC, {
-        offset,
-        place: 'meta',
-      });
     // Attribute a dropped table to the erased row's table, whose name it once had.
     const present = names.table(table)?.name ?? this.#plan.patches[0].table;
     this.findings.touchTable(present, offset);
-    if (!this.#folded.has(present) || this.searched.get(present) === Infinity) this.findings.changed.add(offset);
+    if (!this.owners.has(present) || this.searched.get(present) === Infinity) this.findings.changed.add(offset);
     if (before === undefined && after === undefined) return undefined;
     return { table, key, kind: kindOf(before, after), before, after };
   }
@@ -318,9 +328,8 @@ export class Redactor {
     const { old, key, ...rest } = erases;
     // The `meta` of a field erasure keeps the row's key, until the whole row is erased.
     const isNamed = key !== undefined && !this.patches.isGone(erases.table, key, batch.offset - 1);
-    const named = isNamed && batch.offset < this.last ? this.#data.everywhere.replace(key) : key;
-    if (meta === given && old === undefined && (isNamed ? named === key : key === undefined)) return batch.meta;
-    return { ...meta, erases: isNamed ? { ...rest, key: named } : rest };
+    if (meta === given && old === undefined && (isNamed || key === undefined)) return batch.meta;
+    return { ...meta, erases: isNamed ? { ...rest, key } : rest };
   }
 
   #createSearch(): ByteSearch {
@@ -329,7 +338,7 @@ export class Redactor {
     if (this.#hasRules || isNumeric) return EVERYTHING;
     const patches = this.patches.all.filter(({ table }) => this.#tables.has(table));
     const rows = rowSearch(patches.map(({ table, key }) => ({ table: this.#tables.get(table)!, key })));
-    const texts = byteSearch(this.#plan.texts.map(({ old }) => old));
+    const texts = byteSearch([...this.#plan.texts.map(({ old }) => old), ...this.#plan.keys]);
     return (bytes) => rows(bytes) || texts(bytes);
   }
 }

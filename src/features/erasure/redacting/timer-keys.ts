@@ -1,61 +1,53 @@
-// The key of a timer may be made of a declared personal field of its event. The erased row need never have had that
-// value, so the search for old texts does not find it.
-
-import type { Row } from '../../../codecs/definitions/index-definition.js';
 import { isPlainObject } from '../../../codecs/values/plain-data.js';
 import type { Meta } from '../../../log/batch.js';
-import { commandOfTimer, type TimerRow } from '../../timers/timer-row.js';
+import { erasedId, isErasedId } from '../../../log/erasure/erased-ids.js';
+import type { Site } from '../places/found-places.js';
+import type { PlaceEraser } from '../places/place-eraser.js';
+import { IN_IDS } from '../places/place-names.js';
 import type { ErasurePlan } from '../targets/erasure-plan.js';
-import { ERASED_TEXT, lostTexts } from '../texts/old-texts.js';
+import { lostTexts } from '../texts/old-texts.js';
 import { TextReplacer } from '../texts/text-replacer.js';
 
-/** Maps timer keys to their redacted form. A replacement found in one version of a timer applies to all versions. */
+/**
+ * Erases the keys of the person's own timers: other people's must stay, or the program could not cancel them. A key
+ * that is erased in one version of a timer is erased in all, and in the `meta` of the batch that fires it.
+ */
 export class TimerKeys {
-  readonly #replacements: Map<unknown, unknown>;
+  readonly #erased: Set<unknown>;
+  readonly #places: PlaceEraser;
 
-  constructor(known: ErasurePlan['timerKeys']) {
-    this.#replacements = new Map(known);
+  constructor(known: ErasurePlan['timerKeys'], places: PlaceEraser) {
+    this.#erased = new Set(known?.map(([key]) => key));
+    this.#places = places;
   }
 
   get all(): NonNullable<ErasurePlan['timerKeys']> {
-    return [...this.#replacements];
+    return Array.from(this.#erased, (key) => [key, erasedId(key as string)]);
   }
 
-  /** Records a replacement for `key` without the strings that were erased from the timer's `data`. */
-  removeLostTexts(key: unknown, before: Row, after: Row): void {
-    if (key === undefined) return;
-    const replacement = withoutLostTexts(this.replace(key), before, after);
-    if (replacement !== key) this.#replacements.set(key, replacement);
+  /** @param before the data of the timer, and `after` what the erasure leaves of them */
+  key(key: string, site: Site, before?: unknown, after = before): string {
+    const places = this.#places;
+    if (this.#erased.has(key)) return erasedId(key);
+    if (isErasedId(key)) return key;
+    // The key may be made of a declared field of the event, whose value the erased row need never have had.
+    const lost = before === after ? [] : lostTexts(before, after).map((old) => ({ old, by: '' }));
+    const link = before === after ? places.linkOf([key, before]) : 'own';
+    if (!places.hasValue(key, link) && !(lost.length > 0 && new TextReplacer(lost).isIn(key))) return key;
+    if (link === 'own' && places.isNamed(IN_IDS)) {
+      this.#erased.add(key);
+      return erasedId(key);
+    }
+    places.found.add(IN_IDS, site, link === 'own' ? 'eraseIn' : 'keep');
+    return key;
   }
 
-  replace(key: unknown): unknown {
-    return this.#replacements.get(key) ?? key;
-  }
-
-  /** Replaces the timer key in `meta`. Returns the same `meta` if the key is unchanged. */
-  replaceIn(meta: Meta): Meta {
-    const key = this.#replacements.get(timerKeyIn(meta));
-    if (key === undefined) return meta;
-    const { timer } = meta;
+  /** Erases the key of the timer that the batch with this `meta` has fired or parked. */
+  inMeta(meta: Meta, site: Site, before?: unknown, after = before): Meta {
+    const { timer, parkedTimer } = meta;
+    const given = isPlainObject(timer) ? timer['key'] : parkedTimer;
+    const key = typeof given === 'string' ? this.key(given, site, before, after) : given;
+    if (key === given) return meta;
     return isPlainObject(timer) ? { ...meta, timer: { ...timer, key } } : { ...meta, parkedTimer: key };
   }
-}
-
-/** The key of the timer that the batch with this `meta` has fired or parked. */
-export function timerKeyIn({ timer, parkedTimer }: Meta): unknown {
-  return isPlainObject(timer) ? timer['key'] : parkedTimer;
-}
-
-function withoutLostTexts(key: unknown, before: Row, after: Row): unknown {
-  if (before['data'] === after['data']) return key;
-  const texts = lostTexts(contentOf(before as TimerRow), contentOf(after as TimerRow)).map((old) => ({
-    old,
-    by: ERASED_TEXT,
-  }));
-  return new TextReplacer(texts).replace(key);
-}
-
-/** The data of an event, or the input of a command without its declarations. */
-function contentOf(row: TimerRow): unknown {
-  return commandOfTimer(row) === undefined ? row.data : row.data['input'];
 }

@@ -7,14 +7,14 @@ import { projectionsIn } from '../../../log/system-catalog/projection-versions.j
 import { MemoirError } from '../../../platform/errors.js';
 import type { ErasureParts } from '../erasure-parts.js';
 import { isEventCopy } from './event-copies.js';
-import type { Findings } from '../findings.js';
+import type { PlaceEraser } from '../places/place-eraser.js';
+import { IN_UNDEFINED } from '../places/place-names.js';
 import type { StoredNames } from '../older-schemas/stored-names.js';
 
 /** The part of `Redactor` that is needed here. */
 interface RowRedactor {
-  readonly findings: Findings;
-  copy(table: string, row: Row, names?: StoredNames): Row;
-  hasText(data: unknown): boolean;
+  readonly places: PlaceEraser;
+  copy(table: string, row: Row, names?: StoredNames, offset?: number): Row;
 }
 
 /**
@@ -24,8 +24,6 @@ interface RowRedactor {
 export class UndefinedTables {
   /** A projection that the log has had, and that this release lacks. */
   readonly projection: string | undefined;
-  /** The tables whose rows were only searched for the old texts. */
-  readonly searched = new Set<string>();
   readonly #metadata: ErasureParts['metadata'];
   readonly #redactor: RowRedactor;
 
@@ -40,51 +38,52 @@ export class UndefinedTables {
    *
    * @throws `SchemaIncompatible`
    */
-  checkPresent(): void {
+  checkPresent(offset: number): void {
     const { unknown } = this.#metadata.capture();
     for (const table of unknown.names) {
       const rows = unknown.rowsOf(table)!;
       const [first] = rows;
       if (first === undefined) continue;
       if (rows.some((row) => isEventCopy(table, row) && this.#copy(table, row) !== row)) throw copyError(table, first);
-      this.#keep(table, first);
+      this.#keep(table, first, offset);
     }
   }
 
   /** As `Redactor.row`. @throws `SchemaIncompatible` */
-  row(table: string, key: unknown, row: Row, names: StoredNames): Row | undefined {
-    const redactor = this.#redactor;
-    const copy = isEventCopy(table, row) ? this.#copy(table, row, names) : row;
-    const hasText = redactor.hasText(withUnknownFields(row));
+  row(table: string, key: unknown, row: Row, offset: number, names: StoredNames): Row | undefined {
+    const { places } = this.#redactor;
+    const isCopy = isEventCopy(table, row);
+    const copy = isCopy ? this.#copy(table, row, names, offset) : row;
+    const whole = withUnknownFields(row);
+    const link = places.linkOf(whole);
     if (names.isDropped(table)) {
-      if (copy !== row || hasText || this.projection !== undefined) return undefined;
-      this.#keep(table, row);
-      return row;
-    }
-    if (copy !== row) {
+      if (copy !== row || this.projection !== undefined) return undefined;
+      if (!isCopy && places.erases(IN_UNDEFINED, whole, link, { offset })) return undefined;
+    } else if (copy !== row) {
       if (this.#metadata.capture().unknown.has(table, key)) throw copyError(table, row);
-      return redactor.hasText(key) ? undefined : copy;
-    }
-    this.#keep(table, row);
-    if (hasText && !isEventCopy(table, row)) redactor.findings.addRemaining(table, key);
+      const { primaryKey } = systemTableOfRow(table, row)!;
+      return primaryKey.every((field) => copy[field] === row[field]) ? copy : undefined;
+    } else if (!isCopy && places.hasValue(whole, link)) places.found.add(IN_UNDEFINED, { offset }, 'keep');
+    this.#keep(table, row, offset);
     return row;
   }
 
   /** Redacts an event copy. If several releases wrote its table, all non-key fields are stored as unknown values. */
-  #copy(table: string, row: Row, names?: StoredNames): Row {
-    if (!unknownValuesOf(row).some(({ path }) => path.length === 0)) return this.#redactor.copy(table, row, names);
+  #copy(table: string, row: Row, names?: StoredNames, offset?: number): Row {
+    if (!unknownValuesOf(row).some(({ path }) => path.length === 0))
+      return this.#redactor.copy(table, row, names, offset);
     const whole = withUnknownFields(row);
-    const copy = this.#redactor.copy(table, whole, names);
+    const copy = this.#redactor.copy(table, whole, names, offset);
     if (copy === whole) return row;
     const entries = Object.entries(copy);
     const values = entries.flatMap(([id, value]) => (Object.hasOwn(row, id) ? [] : [{ path: [], id, value }]));
     return withUnknownValues(Object.fromEntries(entries.filter(([id]) => Object.hasOwn(row, id))), values);
   }
 
-  #keep(table: string, row: Row): void {
+  #keep(table: string, row: Row, offset: number): void {
     if (systemTableOfRow(nameOfId(table), row) !== undefined) return;
     if (this.projection !== undefined) throw refusal(table, `may belong to the projection ${this.projection}`);
-    this.searched.add(table);
+    this.#redactor.places.found.addDoubt(IN_UNDEFINED, { offset, row: table });
   }
 }
 

@@ -211,7 +211,9 @@ function redactorFor({ plan, offset }: CommittedPlan, parts: ErasureParts, defin
     ...others.filter(({ table }) => !tables.has(table)).map(untilCorrected),
   ];
   const searched = plan.searched.filter(([table]) => !tables.has(table));
-  return Redactor.of({ plan: { ...plan, patches, searched }, offset }, parts);
+  const redactor = Redactor.of({ plan: { ...plan, patches, searched }, offset }, parts);
+  for (const table of tables.keys()) redactor.owners.set(table, definition.name);
+  return redactor;
 }
 
 function rowRedactor(redactors: readonly Redactor[]) {
@@ -231,7 +233,7 @@ function replacement(refold: Refold, redactors: readonly Redactor[], { log }: Er
   };
 }
 
-/** Folds the erasure as a change of the sources, together with the batch, and then searches the projection's tables. */
+/** Folds the erasure as a change of the sources, together with the batch, and then applies `eraseIn` to the tables. */
 function search(redactors: readonly Redactor[], { sources, tables }: ProjectionDefinition): Correction {
   const redactRow = rowRedactor(redactors);
   return {

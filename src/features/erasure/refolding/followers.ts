@@ -64,14 +64,12 @@ export async function whenNotErasing(parts: ErasureParts): Promise<void> {
   while (isErasing(parts)) for (const { erasures } of withSources(parts)) await erasures.whenIdle();
 }
 
-/** What the receipt of an erasure says about background projections. Stopped ones have been cleared. */
-export function followersInReceipt(erased: ErasureParts, offset: number) {
-  const running = followersOf(erased).filter(({ parts }) => parts.streams.isOpen);
-  const searched = running.filter(({ source, older, definition }) => !canBuild(source, older, definition()));
-  return {
-    searched: searched.map(({ definition }) => definition().name),
-    notReached: running.map(
-      ({ definition }) => `the background projection ${definition().name}, until it has folded batch ${offset}`,
-    ),
-  };
+/** The background projections that an erasure must reach, and whether each can be folded again. */
+export function runningFollowers(erased: ErasureParts): readonly { name: string; canRefold: boolean }[] {
+  return followersOf(erased)
+    .filter(({ parts }) => parts.streams.isOpen)
+    .map(({ source, older, definition }) => ({
+      name: definition().name,
+      canRefold: canBuild(source, older, definition()),
+    }));
 }

@@ -27,7 +27,7 @@ type Definitions = readonly ProjectionDefinition[];
 
 /**
  * Corrects a store's projections for an erasure. A projection whose input changes is refolded. If that is impossible,
- * it folds the erasure as a normal change, and its rows are then searched for the erased strings.
+ * it folds the erasure as a normal change, and the caller must name it in `eraseIn` or `keep`.
  */
 export class ProjectionCorrections {
   readonly searched: Definitions;

@@ -34,10 +34,10 @@ export function* eraseFromMemory(parts: ErasureParts, redactor: Redactor, offset
     return changed;
   };
   yield* log.erase(batch, redactor.mayChange);
-  const isGone = (name: string): boolean => redactor.hasText(name);
+  const isGone = (name: string): boolean => redactor.places.losesStream(name);
   streamIndexOf(log).remove(isGone);
   settings.skippedEvents.forget(isGone);
-  for (const metadata of allMetadata) metadata.erase(batch, isGone);
+  for (const metadata of allMetadata) metadata.erase(batch, isGone, (id) => redactor.places.id(id));
   retention.eraseBefore(offset);
   reconstruction.forget();
   parts.deciderStates.clear();
@@ -50,7 +50,8 @@ export function* eraseFromMemory(parts: ErasureParts, redactor: Redactor, offset
 /** Applies a batch to a replica. If it is that of an erasure, erases the same values there. @throws `LineageChanged` */
 export function applyToReplica(parts: ErasureParts, batch: AnyBatch, apply: () => void): void {
   const plan = erasesOf(batch)?.old as ErasurePlan | undefined;
-  if (plan === undefined) {
+  // The plan of memoir 0.12 has no `eraseIn`, and replaces texts in ways that this version cannot repeat.
+  if (plan?.eraseIn === undefined) {
     refuseMissedErasure(parts, batch);
     return apply();
   }

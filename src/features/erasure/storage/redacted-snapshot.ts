@@ -50,7 +50,7 @@ export class RedactedSnapshot implements VerifyingSink {
   }
 
   state(metadata: SnapshotMetadata): void {
-    const streams = metadata.streams.without((name) => this.#redactor.hasText(name));
+    const streams = metadata.streams.without((name) => this.#redactor.places.losesStream(name, this.#file));
     this.metadata = { ...metadata, streams };
     this.isChanged ||= streams.size < metadata.streams.size;
   }
@@ -74,8 +74,9 @@ export class RedactedSnapshot implements VerifyingSink {
   }
 
   rememberedId(id: RememberedId): void {
-    if (this.#redactor.hasText(id.id)) this.isChanged = true;
-    else this.ids.push(id);
+    const left = this.#redactor.places.id(id.id, id);
+    this.isChanged ||= left !== id.id;
+    this.ids.push({ ...id, id: left });
   }
 }
 

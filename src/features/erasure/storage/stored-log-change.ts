@@ -169,7 +169,6 @@ function encodeAsWritten({ encoder, decoder }: BatchFormat, batch: AnyBatch): Ui
 
 function mismatchError(what: string): MemoirError {
   const reason = `${what} was written under an older definition, which does not allow one of the new values`;
-  const advice =
-    'Give `fields` or `texts` that fit it, erase the whole row, or drop it first, with `compact` or `retain`';
+  const advice = 'Give replacements that fit it, erase the whole row, or drop it first, with `compact` or `retain`';
   return new MemoirError('SchemaIncompatible', `${reason}. ${advice}`, { reasons: [reason] });
 }

@@ -5,14 +5,15 @@ import { checkRuleTable, type PersonalRule } from '../../../codecs/definitions/p
 import { equalPlain } from '../../../codecs/values/equality.js';
 import { getOwn } from '../../../codecs/values/plain-data.js';
 import type { AnyEvent, Meta } from '../../../log/batch.js';
+import { ERASED_TEXT } from '../../../log/erasure/erased-ids.js';
 import { invalidDefinition, MemoirError } from '../../../platform/errors.js';
 import type { EventOrigin } from '../../../codecs/evolution/migration-steps.js';
 import type { StoredEventType } from '../older-schemas/stored-names.js';
 import type { FieldValue, RowPatch } from './erasure-plan.js';
-import { ERASED_TEXT } from '../texts/old-texts.js';
 import { covers, withFields, type RowPatches } from './row-patches.js';
 
 type Declarations = Pick<ErasureParts['settings'], 'events' | 'personalMeta'>;
+type Rules = readonly PersonalRule[] | undefined;
 
 /** All declarations of personal fields in a store. */
 export function allRules({ events, personalMeta = [] }: Declarations): readonly PersonalRule[] {
@@ -42,69 +43,79 @@ export function checkRules({ settings, engine }: ErasureParts): void {
 export class DeclaredFields {
   readonly #patches: RowPatches;
   readonly #metaRules: readonly PersonalRule[];
-  /** The properties of `meta` that are declared. */
-  readonly inMeta: ReadonlySet<string>;
 
   constructor(patches: RowPatches, metaRules: readonly PersonalRule[]) {
     this.#patches = patches;
     this.#metaRules = metaRules;
-    this.inMeta = new Set(metaRules.flatMap(({ keyFields, fields }) => [...keyFields, ...fields.keys()]));
   }
 
   meta(meta: Meta, offset: number): Meta {
-    return withFields(meta, this.#replacements(this.#metaRules, meta, undefined, offset), undefined);
+    return withFields(meta, this.replacements(this.#metaRules, meta, undefined, offset), undefined);
   }
 
   /**
-   * Replaces the declared personal fields of an event, and returns its data in their stored form.
+   * Replaces fields of an event, and returns its data in their stored form.
    *
+   * @param current the data in their current form, to which `fields` refer
    * @throws `SchemaIncompatible` if a migration step or an alias would bring a value back
    */
   event(
-    { type, data, stream }: AnyEvent,
-    definition: EventDefinition,
+    { type, data }: AnyEvent,
+    current: Row,
+    fields: readonly FieldValue[],
+    { shape }: EventDefinition,
     stored: StoredEventType,
     origin: EventOrigin & { readonly offset: number },
   ): Row {
-    const { shape, personal = [] } = definition;
-    if (!personal.some(({ table }) => this.#patches.hasTable(table))) return data;
-    const present = stored.toPresent(data, origin);
-    const fields = this.#replacements(personal, present, stream, origin.offset);
     if (fields.length === 0) return data;
     const namesOf = (field: string): readonly string[] => {
       const names = stored.namesOf(field).filter((name) => Object.hasOwn(data, name));
       if (names.length > 0 || !stored.isMigrated) return names;
       // Find the stored field by its value, since a migration step may have renamed it.
       return Object.keys(data)
-        .filter((name) => equalPlain(data[name], getOwn(present, field)))
+        .filter((name) => equalPlain(data[name], getOwn(current, field)))
         .slice(0, 1);
     };
     const erased = fields.map(([name]) => name);
     const masked = withFields(stored.withoutDropped(data, erased), fields, shape, namesOf);
     if (stored.isMigrated) {
       const migrated = migrateErased(() => stored.toPresent(masked, origin), type, origin.offset);
-      if (!equalPlain(migrated, withFields(present, fields, shape))) throw migrationError(type, origin.offset);
+      if (!equalPlain(migrated, withFields(current, fields, shape))) throw migrationError(type, origin.offset);
     }
     for (const field of erased.filter((name) => stored.copies?.includes(name))) {
-      const wanted = getOwn(withFields(present, fields, shape), field);
+      const wanted = getOwn(withFields(current, fields, shape), field);
       if (!equalPlain(getOwn(stored.toPresent(masked, origin), field), wanted))
         throw copyError(type, field, origin.offset);
     }
     return masked;
   }
 
-  #replacements(rules: readonly PersonalRule[], data: Row, stream: string | undefined, offset: number): FieldValue[] {
-    return rules.flatMap((rule) => {
-      if (!this.#patches.hasTable(rule.table)) return [];
-      const key = rule.keyOf(data, stream);
-      return erasingPatches(this.#patches, rule.table, key, offset).flatMap((patch) =>
-        replacementsFor(rule, patch, data),
-      );
-    });
+  /** True if a declaration says that data belong to an erased row. */
+  isOwn(rules: Rules = [], data: Row, stream: string | undefined, offset: number): boolean {
+    return rules.some((rule) => this.#patchesOf(rule, data, stream, offset).length > 0);
+  }
+
+  /** The fields that are declared for other rows of an erased row's table. */
+  fieldsOfOthers(rules: Rules = [], data: Row, stream: string | undefined, offset: number): readonly string[] {
+    const isOther = (rule: PersonalRule): boolean =>
+      this.#patches.hasTable(rule.table) &&
+      (rule.keyOf(data, stream) ?? undefined) !== undefined &&
+      this.#patchesOf(rule, data, stream, offset).length === 0;
+    return rules.filter(isOther).flatMap(({ fields }) => [...fields.keys()]);
+  }
+
+  replacements(rules: Rules = [], data: Row, stream: string | undefined, offset: number): FieldValue[] {
+    return rules.flatMap((rule) =>
+      this.#patchesOf(rule, data, stream, offset).flatMap((patch) => replacementsFor(rule, patch, data)),
+    );
+  }
+
+  #patchesOf({ table, keyOf }: PersonalRule, data: Row, stream: string | undefined, offset: number) {
+    return this.#patches.hasTable(table) ? erasingPatches(this.#patches, table, keyOf(data, stream), offset) : [];
   }
 }
 
-/** The patches that erase a row, or fields of it. Those with a condition only remove references. */
+/** The patches that erase a row, or fields of it. Those with a condition remove references, or come from `eraseIn`. */
 export function erasingPatches(patches: RowPatches, table: string, key: unknown, offset: number): readonly RowPatch[] {
   if (key === undefined || key === null) return [];
   try {

@@ -9,14 +9,10 @@ import type { Erasure } from '../../../log/erasure/erasures.js';
 export interface OldText {
   readonly old: string;
   readonly by: string;
-  /** False to replace it only in events and metadata that are about the erased row. */
+  /** False to search for it only in the person's own data, since it is short, or another row has had it. */
   readonly isEverywhere: boolean;
-  /** True if another row has or had it in the same field. */
-  readonly isShared?: boolean;
-  /** True if another row has or had it in other letter case, so that only this spelling is replaced. */
+  /** True if another row has or had it in other letter case, so that only this spelling matches. */
   readonly isExact?: boolean;
-  /** True if the caller has asked for it: it is also replaced in data that declare their personal fields. */
-  readonly isChosen?: boolean;
 }
 
 /** A field with its new value, or without one if it is removed. */
@@ -43,8 +39,12 @@ export interface ErasurePlan {
   readonly texts: readonly OldText[];
   /** Values of other rows that contain one of the texts. Occurrences of these values are left intact. */
   readonly spared: readonly string[];
-  /** The parts of the key by which data about the row are recognised. */
+  /** The strings that make data the person's own: the parts of the key, unique values, and the option `texts`. */
   readonly keys: readonly string[];
+  /** The `valueId`s of the erased values that data with the key of the row must not keep. */
+  readonly values: readonly string[];
+  /** The places that the caller has named, with their replacements. */
+  readonly eraseIn: readonly FieldValue[];
   /** The tables of projections whose rows are searched for the texts, in all states or in those before an offset. */
   readonly searched: readonly (readonly [table: string, before?: number])[];
   /** See `Findings`. This and the following members are set once the history is redacted. */

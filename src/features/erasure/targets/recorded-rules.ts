@@ -18,6 +18,10 @@ export class RecordedRules {
     this.#tables = tables;
   }
 
+  applies(rule: StoredRule, offset: number): boolean {
+    return this.#patchesOf(rule, offset).length > 0;
+  }
+
   /** True if the row of a rule is erased as a whole. */
   isGone(rule: StoredRule, offset: number): boolean {
     return this.#patchesOf(rule, offset).some(({ fields }) => fields === undefined);

@@ -61,9 +61,9 @@ export class Referrers {
   }
 
   /** The rows that once referenced an erased row, and are kept. */
-  get kept(): readonly { readonly table: string; readonly key: unknown }[] {
+  get kept(): readonly { readonly table: string; readonly key: unknown; readonly offset: number }[] {
     const kept = [...this.#kept].filter(([id, { offset }]) => this.#goneAt(id, offset) === undefined);
-    return kept.map(([, { reference, key }]) => ({ table: reference.table, key }));
+    return kept.map(([, { reference, key, offset }]) => ({ table: reference.table, key, offset }));
   }
 
   /**

@@ -33,8 +33,8 @@ export function checkReplacements({ engine, settings }: Pick<ErasureParts, 'engi
 
 function messageFor(what: string): string {
   return (
-    `${what} would not fit its codec with a replaced text. Erase single fields first, with values that fit it, or ` +
-    'say with `texts` what to replace'
+    `${what} would not fit its codec with a replacement. Nothing was erased. Give one that fits: in the declaration, ` +
+    'in `fields`, or as `eraseIn: [{ place, value }]`'
   );
 }
 

@@ -1,6 +1,7 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import { getOwn, isPlainObject } from '../../../codecs/values/plain-data.js';
 import { tupleOf, type AnyBatch } from '../../../log/batch.js';
+import { ERASED_TEXT } from '../../../log/erasure/erased-ids.js';
 import type { TableState } from '../../../engine/tables/table-state.js';
 import { keyId, type ErasurePlan, type OldText } from '../targets/erasure-plan.js';
 import { fixedTextsOf } from './fixed-texts.js';
@@ -11,15 +12,12 @@ import { withUnknownFields } from '../../../codecs/values/unknown-fields.js';
 import type { WrittenRow } from '../older-schemas/written-rows.js';
 import { ResultLimit } from '../../../log/history/result-limit.js';
 
-/** The default replacement for an erased string. */
-export const ERASED_TEXT = 'erased';
-
 /** The minimum length of a distinctive text. Shorter ones identify nobody, and occur within many others. */
 const LENGTH_MIN = 4;
 /** The minimum length of texts without letters: short numbers, such as years and prices, are common. */
 const NUMBER_LENGTH_MIN = 7;
 
-/** A text that occurs in more than this many values of other rows is too common to be replaced everywhere. */
+/** A text that occurs in more than this many values of other rows is too common to be searched for everywhere. */
 const SPARED_MAX = 1000;
 
 /** The encodings in which a text is also searched for: URL, form, JSON, Unicode normal forms, and ß as ss. */
@@ -35,7 +33,7 @@ const ENCODINGS: readonly ((text: string) => string)[] = [
 /** The minimum number of extra copies of a typical text that the search keeps: in lower case, and encoded. */
 const COPIES = 3;
 
-type TextPlan = Required<Pick<ErasurePlan, 'texts' | 'spared' | 'keys'>>;
+type TextPlan = Required<Pick<ErasurePlan, 'texts' | 'spared' | 'keys' | 'values'>>;
 
 /** The row to erase, as `erase` was given it. */
 export interface ErasedValues {
@@ -44,8 +42,8 @@ export interface ErasedValues {
   readonly key: unknown;
   /** The new values of the erased fields; undefined if the whole row goes. */
   readonly fields: Readonly<Record<string, unknown>> | undefined;
-  /** The texts to replace everywhere, in place of those of the row. */
-  readonly texts: readonly string[] | undefined;
+  /** Further strings that identify the person. */
+  readonly texts: readonly string[];
 }
 
 /**
@@ -56,7 +54,7 @@ export class OldTexts {
   /** True if a version of the row was seen. */
   hasRow = false;
   /** By `valueId`, the erased values that data with the key of the row must not keep. */
-  readonly values = new Set<string>();
+  readonly #values = new Set<string>();
   /** The `valueId`s of the values that reveal nothing: the key, and the replacements. */
   readonly #neutral: ReadonlySet<string>;
   readonly #erased: ErasedValues;
@@ -110,7 +108,7 @@ export class OldTexts {
     this.hasRow ||= row !== undefined;
     for (const [field, value] of Object.entries(row === undefined ? {} : withUnknownFields(row))) {
       const isKept = erased !== undefined && !Object.hasOwn(erased, field);
-      if (!isKept) for (const one of valuesIn(value)) if (this.#isTelling(one)) this.values.add(valueId(one));
+      if (!isKept) for (const one of valuesIn(value)) if (this.#isTelling(one)) this.#values.add(valueId(one));
       for (const text of textsIn(value)) {
         if (isKept && Object.hasOwn(row!, field)) this.#kept.add(text);
         if (
@@ -171,23 +169,23 @@ export class OldTexts {
     return [...this.#found.keys()].some((old) => old.length > 1 && text.includes(foldCase(old)));
   }
 
-  /** What is replaced: the texts that the caller has chosen, or else those of the row. */
   plan(): TextPlan {
-    const { texts } = this.#erased;
-    if (texts === undefined) return this.own();
-    const chosen = texts.map((old) => ({ old, by: this.#replacementOf(old), isEverywhere: true, isChosen: true }));
-    return { ...this.#withEncodings(chosen, []), keys: [...this.#keyParts().keys()] };
-  }
-
-  /** The texts of the row. */
-  own(): TextPlan {
-    const texts = Array.from(this.#found.keys(), (old) => this.#oldText(old));
+    const { texts: given, table } = this.#erased;
+    const own = [...this.#found.keys()].filter((old) => !given.includes(old)).map((old) => this.#oldText(old));
+    const chosen = given.map((old) => ({ old, by: this.#replacementOf(old), isEverywhere: true }));
     const ofOthers = [...this.#others.values()].flatMap((values) => [...values]);
-    const keys = [...this.#keyParts().keys()].filter((part) => !this.#isShared(part));
-    return { ...this.#withEncodings(texts, ofOthers), keys };
+    const unique = table.definition.indexes.flatMap(({ unique, named }) => (unique && named.length === 1 ? named : []));
+    const isUnique = ({ old, isEverywhere }: OldText): boolean =>
+      isEverywhere && unique.some((field) => this.#found.get(old)!.has(field));
+    const keyParts = [...this.#keyParts().keys()].filter((part) => !this.#isShared(part));
+    return {
+      ...this.#withEncodings([...own, ...chosen], ofOthers),
+      keys: [...keyParts, ...own.filter(isUnique).map(({ old }) => old), ...given],
+      values: [...this.#values],
+    };
   }
 
-  #withEncodings(all: readonly OldText[], ofOthers: readonly string[]): Omit<TextPlan, 'keys'> {
+  #withEncodings(all: readonly OldText[], ofOthers: readonly string[]): Pick<TextPlan, 'texts' | 'spared'> {
     const byOld = new Map<string, OldText>(all.map((text) => [text.old, text]));
     for (const encode of ENCODINGS) {
       for (const text of all) {
@@ -237,13 +235,7 @@ export class OldTexts {
     const folded = foldCase(old);
     const isShared = this.#isShared(old);
     const isExact = !isShared && [...(this.#others.get(folded) ?? [])].some((value) => foldCase(value) === folded);
-    return {
-      old,
-      by: this.#replacementOf(old),
-      isEverywhere: !isShared && this.#isDistinctive(old),
-      isShared,
-      isExact,
-    };
+    return { old, by: this.#replacementOf(old), isEverywhere: !isShared && this.#isDistinctive(old), isExact };
   }
 
   #isShared(text: string): boolean {

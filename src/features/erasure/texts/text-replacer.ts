@@ -1,6 +1,6 @@
 import { isPlainObject, setOwn } from '../../../codecs/values/plain-data.js';
 import { getOrInsert } from '../../../platform/collections/maps.js';
-import type { ErasurePlan, OldText } from '../targets/erasure-plan.js';
+import type { OldText } from '../targets/erasure-plan.js';
 import { WITHOUT_CODEC, type FixedTexts } from './fixed-texts.js';
 import { foldCase } from './letter-case.js';
 import { isWhole, textFinder, type FindTexts, type Match } from './text-search.js';
@@ -87,18 +87,6 @@ export class TextReplacer {
     }
     return false;
   }
-}
-
-/** The texts that are not replaced everywhere, by the reason. */
-export type DoubtfulTexts = readonly (readonly ['shared' | 'short', TextReplacer])[];
-
-export function doubtfulTexts({ texts, spared }: Pick<ErasurePlan, 'texts' | 'spared'>): DoubtfulTexts {
-  const shared = texts.filter(({ isShared }) => isShared);
-  const short = texts.filter(({ isEverywhere, isShared }) => !isEverywhere && isShared !== true);
-  return [
-    ['shared', new TextReplacer(shared, spared)],
-    ['short', new TextReplacer(short, spared)],
-  ];
 }
 
 /** Tests the strings in plain data, and the names of the entries of maps. */

@@ -41,7 +41,7 @@ const NOT_REACHED = [
 ];
 
 /** The options that a row in a list can have of its own. */
-const ROW_OPTIONS = ['fields', 'texts', 'keep'];
+const ROW_OPTIONS = ['fields', 'texts', 'eraseIn', 'keep'];
 
 /** Returns a receipt for a row, and a list of receipts for a list of rows. */
 export async function eraseInCluster(host: Host, rows: unknown, given: RequestOptions): Promise<unknown> {
@@ -58,9 +58,10 @@ export async function eraseInCluster(host: Host, rows: unknown, given: RequestOp
   const [first] = targets.map(({ row, options }) => folder.checkErasure(row, options));
   if (first === undefined) return [];
   const rewrite = new HistoryRewrite(host, leader, ERASURE, deadline);
+  const search = (copy: ErasableCopy) => dryRun(rewrite, copy, targets);
   const { receipts, notReached } = await (first.isDryRun
-    ? rewrite.withCopy((copy) => dryRun(rewrite, copy, targets))
-    : rewrite.run((copy) => erase(rewrite, copy, targets)));
+    ? rewrite.withCopy(search)
+    : rewrite.run((copy) => erase(rewrite, copy, targets), search));
   const all = receipts.map((receipt) => clusterReceipt(receipt, notReached()));
   return Array.isArray(rows) ? all : all[0];
 }
@@ -76,12 +77,11 @@ function targetsOf(rows: unknown, options: object): readonly Target[] {
 }
 
 function clusterReceipt(receipt: ErasureReceipt, subscriptions: readonly string[]): ErasureReceipt {
-  const tables = receipt.undefinedTables.map((table) => `the table ${table}, which is not defined here`);
   // List no files: every member has replaced all of its own, and the copy's file names would be meaningless.
   return {
     ...receipt,
     files: { rewritten: [], removed: [] },
-    notReached: [...NOT_REACHED, ...tables, ...subscriptions],
+    notReached: [...NOT_REACHED, ...subscriptions],
   };
 }
 
@@ -89,7 +89,7 @@ async function dryRun(rewrite: HistoryRewrite, copy: ErasableCopy, targets: read
   const receipts: ErasureReceipt[] = [];
   for (const { row, options } of targets) {
     rewrite.checkCanContinue();
-    receipts.push(await copy.erase(row, options));
+    receipts.push(await copy.erase(row, { ...options, dryRun: true }));
     // Erase the row in the copy, since that can change what the next erasure finds.
     if (receipts.length < targets.length) await copy.erase(row, { ...options, dryRun: false });
   }

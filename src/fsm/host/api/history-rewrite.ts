@@ -45,8 +45,6 @@ export class HistoryRewrite {
   readonly lineage: string;
   readonly #kind: RewriteKind;
   readonly #deadline: Abort;
-  /** The warnings of the copy's store. They apply to the cluster only after the switch. */
-  readonly #warnings: MemoirError[] = [];
 
   /** @param host a node with a folder, which `leader` belongs to */
   constructor(host: Host, leader: Leader, kind: RewriteKind, deadline: Abort) {
@@ -57,12 +55,19 @@ export class HistoryRewrite {
     this.#deadline = deadline;
   }
 
-  /** Resolves when all members have the edited history, and no other. */
-  async run<E extends Edited>(edit: (copy: ErasableCopy) => Promise<E>): Promise<E> {
+  /**
+   * Resolves when all members have the edited history, and no other.
+   *
+   * @param check runs on a copy of its own before writes are paused, so that a refusal pauses nothing
+   */
+  async run<E extends Edited>(
+    edit: (copy: ErasableCopy) => Promise<E>,
+    check?: (copy: ErasableCopy) => Promise<unknown>,
+  ): Promise<E> {
     const { host, leader } = this;
     await requireAllMembers(host, this.#kind);
+    if (check !== undefined) await this.withCopy(check);
     const edited = await leader.runExclusive(() => this.#replace(edit), this.#deadline, this.#kind.endsDispute);
-    for (const warning of this.#warnings) host.state.report(warning);
     await this.#whenPurged(edited.index);
     return edited;
   }
@@ -123,9 +128,8 @@ export class HistoryRewrite {
     const { fsm, folder, release } = host.machines.current;
     // The time of a cluster never goes back.
     const at = Math.max(host.runtime.clock(), fsm.store.lastBatch()?.at ?? 0);
-    const onError = (error: unknown): void => {
-      if (error instanceof MemoirError && error.reason === 'ErasureIncomplete') this.#warnings.push(error);
-    };
+    // The node has reported the same warnings for its own store.
+    const onError = (): void => undefined;
     const options = { ...planMachine(release.options, host.hosting(true)).storeOptions, clock: () => at, onError };
     // Save a snapshot first: after an in-place activation, the existing ones lack the active release.
     await folder!.saveSnapshot();

@@ -85,7 +85,7 @@ it('a rebuild above the limit of transactions reaches every reader and copy, and
     sql(url, `select 1 from memoir_blocks where log = 'restored' and position('City 1.' in block) > 0`);
   expect(await withCity()).toHaveLength(2);
   expect(await restored.erase({ table: 'users', key: 1 })).toMatchObject({
-    isComplete: true,
+    kept: [],
     searched: [],
   });
   expect([await withCity(), restored.now().offers.get(1)?.city, errors]).toEqual([[], 'unknown', []]);

@@ -17,6 +17,7 @@ import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { pay } from '../../../support/mirror/bank-stores.js';
 import { ALL, bank } from '../../../support/mirror/bank.js';
 import { readNamedUpTo } from '../../../support/stores/named-reader.js';
+import { eraseAsAdvised } from '../../../support/stores/erase-as-advised.js';
 
 let server: PostgresServer;
 beforeAll(async () => void (server = await PostgresServer.start()), 120_000);
@@ -69,7 +70,7 @@ describe.each([
         await using copy = mirror(store, { ...ALL, postgres, schema, name: `t${i}`, prefix: `t${i}` });
         await copy.sync();
         expect(await countOf(`"${schema}"."t${i}Paid"`)).toBe(round * PAYMENTS);
-        await Promise.all([store.erase({ table: 'users', key: 'user-0' }, { allowIncomplete: true }), copy.sync()]);
+        await Promise.all([eraseAsAdvised(store, { table: 'users', key: 'user-0' }), copy.sync()]);
         await copy.sync();
         expect(await countOf(`"${schema}".t${i}users`)).toBe(PAYMENTS - 1);
       });
@@ -89,10 +90,7 @@ describe.each([
       await expect.poll(() => delivered).toBe(1);
       await readNamedUpTo(store, { name: 'audit', from: 1 }, PAYMENTS);
       await store.removeConsumer('audit');
-      await Promise.all([
-        store.erase({ table: 'users', key: 'user-0' }, { allowIncomplete: true }),
-        store.transact(pay('bob')),
-      ]);
+      await Promise.all([eraseAsAdvised(store, { table: 'users', key: 'user-0' }), store.transact(pay('bob'))]);
       await store.saveSnapshot();
       store.compact(store.head);
       await store.restore(await store.snapshot().toBytes());

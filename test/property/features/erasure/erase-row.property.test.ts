@@ -13,6 +13,7 @@ import { avro } from '../../../../src/entries/avro.js';
 import { event, json, openReplica, openStore, projection, table } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
 import type { AnyBatch } from '../../../../src/log/batch.js';
+import { erasedId } from '../../../../src/log/erasure/erased-ids.js';
 import { OwnedFolder } from '../../../support/folders/temporary-folders.js';
 import { runs } from '../../../support/setup/runs.js';
 
@@ -44,6 +45,7 @@ const copies = projection({
   },
 });
 const definitions = { tables: { people }, events, projections: [copies] };
+const eraseIn = ['all:ids', 'all:meta'];
 type Person = t.TypeOf<typeof Person>;
 
 const person = fc.constantFrom('pa', 'pb', 'pc');
@@ -95,7 +97,7 @@ class Model {
       const meta = isWhole && key === id ? { ...batch.meta, erases } : batch.meta;
       const data = { ...NOBODY, person: isWhole ? 'erased' : id };
       const greetings = batch.events.map((one) => (one.data['person'] === id ? { ...one, data } : one));
-      const parts = { id: isNamed ? undefined : batch.id, meta, changes: kept, events: greetings };
+      const parts = { id: isNamed ? erasedId(batch.id!) : batch.id, meta, changes: kept, events: greetings };
       this.batches[i] = replaced({ ...batch, ...parts }) as AnyBatch;
     }
   }
@@ -159,12 +161,12 @@ it('the history after erasures is that of a naive model, and no file has an eras
           if (what === 'delete' && (await store.transact((tx) => tx.people.delete(id))).appended !== false) record();
           if (what === 'save' && store.head > 0) await store.saveSnapshot();
           if (what === 'erase fields' && store.now().people.has(id)) {
-            await store.erase({ table: 'people', key: id }, { fields: { email: `gone-${i}@example.org` } });
+            await store.erase({ table: 'people', key: id }, { eraseIn, fields: { email: `gone-${i}@example.org` } });
             model.erase(id, `gone-${i}@example.org`, false);
             record();
           }
           if (what === 'erase row') {
-            await store.erase({ table: 'people', key: id }, { allowIncomplete: true });
+            await store.erase({ table: 'people', key: id }, { eraseIn });
             model.erase(id, 'erased', true);
             record();
           }

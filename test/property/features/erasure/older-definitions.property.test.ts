@@ -13,6 +13,7 @@ import { filesIn } from '../../../support/folders/folder-contents.js';
 import { OwnedFolder } from '../../../support/folders/temporary-folders.js';
 import { fastDisk } from '../../../support/logs/fast-disk.js';
 import { runs } from '../../../support/setup/runs.js';
+import { eraseAsAdvised } from '../../../support/stores/erase-as-advised.js';
 
 type Row = Readonly<Record<string, unknown>>;
 
@@ -101,7 +102,7 @@ it('erasing data of older schemas leaves no erased value in files, and the same 
           const fields = [undefined, undefined, { [field]: `gone-${i}` }, { [field]: 'gone' }, ...others][n];
           const before = contentOf(store);
           try {
-            await store.erase({ table: 'rows', key }, { ...(fields && { fields }), allowIncomplete: true });
+            await eraseAsAdvised(store, { table: 'rows', key }, { ...(fields && { fields }) });
             if (fields !== undefined && !(field in fields)) continue;
             gone.push(...mails.get(key)!);
             mails.delete(key);

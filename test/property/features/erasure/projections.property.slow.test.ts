@@ -16,8 +16,9 @@ import { OwnedFolder } from '../../../support/folders/temporary-folders.js';
 import { fastDisk } from '../../../support/logs/fast-disk.js';
 import { runs } from '../../../support/setup/runs.js';
 import { allowWarnings } from '../../../support/assertions/warnings.js';
+import { eraseAsAdvised } from '../../../support/stores/erase-as-advised.js';
 
-allowWarnings('ErasureIncomplete', 'ProjectionNotRetained');
+allowWarnings('ProjectionNotRetained');
 
 const Person = t.strict({ id: t.string, city: t.string, secret: t.string, score: t.Int });
 const people = table(Person, { primaryKey: 'id', indexes: { byScore: ['score'] } });
@@ -148,7 +149,7 @@ class Session {
     if (!isWhole && !store.now().people.has(key)) return;
     const texts = this.#secrets.get(key) ?? [];
     const options = isWhole ? { texts } : { texts, fields: { city: 'nowhere', secret: 'erased' } };
-    const erasing = store.erase({ table: 'people', key }, options);
+    const erasing = eraseAsAdvised(store, { table: 'people', key }, options);
     for (const other of meanwhile) if (other.put !== key) await this.#put(store, other);
     await erasing;
     this.gone.push(...texts);

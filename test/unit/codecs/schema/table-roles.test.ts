@@ -7,9 +7,6 @@ import { commandOn } from '../../../../src/entries/commands.js';
 import { replay } from '../../../../src/entries/replay.js';
 import { serve, sessionTables } from '../../../../src/entries/server.js';
 import { subscriptionTables } from '../../../../src/fsm/host/subscriptions/position-rows.js';
-import { allowWarnings } from '../../../support/assertions/warnings.js';
-
-allowWarnings('ErasureIncomplete');
 
 const Mail = t.strict({ to: t.string });
 const events = { Sent: event(Mail, { personal: [] }) };
@@ -75,8 +72,8 @@ describe.each(['mine', 'memoir.mine', ...SYSTEM_TABLES.map(({ name }) => name)])
       using store = filled();
       const email = 'ada@example.com';
       store.transact((tx) => [tx.people.insert({ id: 1, email }), tx[name].update('a', { user: email })]);
-      const receipt = await store.erase({ table: 'people', key: 1 }, { texts: [email] });
-      expect(receipt.remaining).toEqual([{ table: name, key: 'a' }]);
+      const receipt = await store.erase({ table: 'people', key: 1 }, { keep: [name] });
+      expect(receipt.kept).toMatchObject([{ place: `${name}.user` }]);
       expect(store.now()[name].get('a')).toEqual({ ...row, user: email });
     });
 

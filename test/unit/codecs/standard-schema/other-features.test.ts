@@ -18,9 +18,7 @@ import { valueProjection } from '../../../../src/entries/index.js';
 import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 import { userSchemas } from '../../../support/codecs/schema-libraries.js';
 import { errorOf, rejectionOf } from '../../../support/assertions/thrown-errors.js';
-import { allowWarnings } from '../../../support/assertions/warnings.js';
-
-allowWarnings('ErasureIncomplete');
+import { eraseAsAdvised } from '../../../support/stores/erase-as-advised.js';
 
 const users = table(userSchemas.zod, { primaryKey: 'id', indexes: { byAge: ['age'] } });
 const ada = { id: 'u1', name: ' Ada Lovelace ', email: 'ada@example.org', age: 36 };
@@ -195,7 +193,11 @@ describe('an erasure', () => {
 
   it("writes the schema's output for the replacement values, in all versions of the row", async () => {
     const store = filled();
-    await store.erase({ table: 'users', key: 'u1' }, { fields: { name: ' nobody ', email: 'erased@example.org' } });
+    await eraseAsAdvised(
+      store,
+      { table: 'users', key: 'u1' },
+      { fields: { name: ' nobody ', email: 'erased@example.org' } },
+    );
     for (const offset of [1, 2, 3])
       expect(store.asOf(offset).users.get('u1')).toMatchObject({ name: 'nobody', email: 'erased@example.org' });
     expect(store.batch(1).events[0]?.data).toEqual({ user: 'u1', to: 'erased@example.org' });
@@ -204,10 +206,12 @@ describe('an erasure', () => {
   it('is refused if a schema does not accept a replacement, and replaces declared fields', async () => {
     const store = filled();
     const row = { table: 'users', key: 'u1' } as const;
-    expect(await rejectionOf(store.erase(row, { fields: { email: 'erased' } }))).toMatchObject({ code: 'RowInvalid' });
-    await expect(async () => filled('erased').erase(row)).rejects.toThrow(/Mailed.*to/);
-    await store.erase(row, { fields: { email: 'erased@example.org' } });
-    await store.erase(row, { texts: [] });
+    expect(await rejectionOf(eraseAsAdvised(store, row, { fields: { email: 'erased' } }))).toMatchObject({
+      code: 'RowInvalid',
+    });
+    await expect(async () => eraseAsAdvised(filled('erased'), row)).rejects.toThrow(/Mailed.*to/);
+    await eraseAsAdvised(store, row, { fields: { email: 'erased@example.org' } });
+    await eraseAsAdvised(store, row);
     expect(store.batch(2).events[0]?.data).toEqual({ user: 'erased', euros: 0, currency: 'EUR' });
   });
 });

@@ -7,14 +7,15 @@ import { dataIn, emit, put, releaseFolder, rowsOf, rowsWith, text } from '../../
 import type { Row, Store } from '../../../model/harness/store-types.js';
 import { allowWarnings } from '../../../support/assertions/warnings.js';
 import { openAsRollbacks } from '../../../support/stores/omissions.js';
+import { eraseAsAdvised } from '../../../support/stores/erase-as-advised.js';
 
 openAsRollbacks();
 
 // A stored field that is added again, to declare it as personal, causes `NameSuspicious`.
-allowWarnings('ErasureIncomplete', 'NameSuspicious');
+allowWarnings('NameSuspicious');
 
 const users = (fields: z.ZodRawShape, options?: object) => ({ tables: { users: rowsWith(fields, options) } });
-const erase = (options?: object) => (store: Store) => store.erase({ table: 'users', key: 'u1' }, options);
+const erase = (options?: object) => (store: Store) => eraseAsAdvised(store, { table: 'users', key: 'u1' }, options);
 const impersonal = { personal: [] };
 const save = (store: Store) => store.saveSnapshot();
 
@@ -228,7 +229,7 @@ describe.each([
         expect(bytes()).toContain('SECRET-1');
 
         const whole = joined(shape, step, { ...name, first: 'a', last: 'b' }, { first: 'name', last: 'name' });
-        expect(await run(whole, erase(options))).toMatchObject({ isComplete: true });
+        expect(await run(whole, erase(options))).toMatchObject({ kept: [] });
         expect(bytes()).not.toContain('SECRET');
         expect(await run(whole, dataIn('s'))).toMatchObject([{ who: key, name: 'a b' }, { name: 'Bob Kahn' }]);
       });

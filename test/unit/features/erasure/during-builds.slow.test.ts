@@ -11,9 +11,9 @@ import { fastDisk } from '../../../support/logs/fast-disk.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { amounts, audit, bids, events, prices, sums, tables, wealth } from '../../../support/projections/auctions.js';
 import { holdBuild } from '../../../support/stores/online-rebuilds.js';
+import { eraseAsAdvised } from '../../../support/stores/erase-as-advised.js';
 
 const BOB = { table: 'people', key: 'bob' } as const;
-const ALLOWED = { allowIncomplete: true };
 
 const folder = (): LogPlan =>
   fileLog({ dir: testFolder(), fsync: 'never', segmentBytes: 1000, host: { disk: fastDisk } });
@@ -64,7 +64,7 @@ describe.each([
     // Stop the erasure too, while it folds `sums` again.
     vi.restoreAllMocks();
     const erasure = holdBuild();
-    const erasing = store.erase(BOB, ALLOWED);
+    const erasing = eraseAsAdvised(store, BOB);
     await erasure.reached;
     build.release();
     await store.waitForRebuilds();
@@ -89,7 +89,7 @@ it('erases although the rows of a failed build exceed a batch, and still refolds
   const log = await filled(sharedLog(connect, { name: 'test' }), [prices(1), sums(), padded(1, 0)]);
   const store = await open(log, [prices(1), sums(), padded(2, 5000)]);
   await expect(store.waitForRebuilds()).rejects.toMatchObject({ cause: { code: 'BatchTooLarge' } });
-  expect(await store.erase(BOB, ALLOWED)).toMatchObject({ refolded: ['sums'], searched: ['padded'] });
+  expect(await eraseAsAdvised(store, BOB)).toMatchObject({ refolded: ['sums'], searched: ['padded'] });
 });
 
 it('erases while a build fails, and the log lacks its first batches', async () => {
@@ -111,7 +111,7 @@ it('erases while a build fails, and the log lacks its first batches', async () =
   });
   const store = await open(log, [failing]);
   await expect(store.waitForRebuilds()).rejects.toMatchObject({ reason: 'RebuildFailed' });
-  const { historyFrom, searched } = await store.erase(BOB, ALLOWED);
+  const { historyFrom, searched } = await eraseAsAdvised(store, BOB);
   expect([historyFrom > 1, searched, store.now().people.has('bob')]).toEqual([true, ['wealth'], false]);
 });
 
@@ -123,7 +123,7 @@ it('leaves a background projection with the rebuilt rows of its source', async (
   using follower = await store.project(bids());
   await emit(store, 'Listed', 'vase', 'ada', 3);
   await emit(store, 'Bid', 'lamp', 'bob', 7);
-  await follower.waitFor((await store.erase(BOB, ALLOWED)).offset);
+  await follower.waitFor((await eraseAsAdvised(store, BOB)).offset);
   // The vase is withdrawn before the swap, which therefore does not mention it.
   await emit(store, 'Listed', 'vase', 'ada', 1);
   release();
@@ -141,7 +141,7 @@ it('keeps a refolded row of its source in the log of a background projection tha
   await platform.pause();
   await platform.pause();
   // The projection pauses when the bid wakes it, and goes on after the erasure.
-  const erasing = emit(store, 'Bid', 'lamp', 'bob', 7).then(() => store.erase(BOB, ALLOWED));
+  const erasing = emit(store, 'Bid', 'lamp', 'bob', 7).then(() => eraseAsAdvised(store, BOB));
   const pause = vi.spyOn(platform, 'pause').mockImplementationOnce(async () => void (await erasing));
   onTestFinished(() => pause.mockRestore());
   await erasing;

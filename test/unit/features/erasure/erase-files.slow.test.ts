@@ -17,8 +17,9 @@ import { fastDisk } from '../../../support/logs/fast-disk.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { root } from '../../../support/repository/repository.js';
 import { allowWarnings } from '../../../support/assertions/warnings.js';
+import { eraseAsAdvised } from '../../../support/stores/erase-as-advised.js';
 
-allowWarnings('ErasureIncomplete', 'CheckSkipped');
+allowWarnings('CheckSkipped');
 
 const people = table(t.strict({ id: t.string, email: t.string, age: t.Int }), { primaryKey: 'id' });
 const ownerOf = ({ email }: { email: string }) => (email.includes('@') ? `p${email.split('@')[0]!.at(-1)}` : undefined);
@@ -75,7 +76,8 @@ describe.each([avro, json])('a log in files with rows as $name', (codec) => {
     const store = await open({ codec });
     await fill(store);
     for (const address of addressesOf(3)) expect(filesWith(address)).not.toEqual([]);
-    const { files, batches } = await store.erase(
+    const { files, batches } = await eraseAsAdvised(
+      store,
       { table: 'people', key: 'p3' },
       { fields: { email: 'nobody@example.org' } },
     );
@@ -99,8 +101,8 @@ describe.each([avro, json])('a log in files with rows as $name', (codec) => {
   it('has no byte of a whole row, and recognises the ids of all other batches', async () => {
     const store = await open({ codec });
     await fill(store);
-    await store.erase({ table: 'people', key: 'p5' });
-    await store.erase({ table: 'people', key: 'p6' });
+    await eraseAsAdvised(store, { table: 'people', key: 'p5' });
+    await eraseAsAdvised(store, { table: 'people', key: 'p6' });
     for (const address of [...addressesOf(5), ...addressesOf(6)]) expect(filesWith(address)).toEqual([]);
     await store.close();
     expect(await logOf({ codec }).verify()).toMatchObject({ isWhole: true, head: 42 });
@@ -116,7 +118,7 @@ describe.each([avro, json])('a log in files with rows as $name', (codec) => {
 it('the files can be read by other Avro tools after an erasure', async () => {
   const store = await open();
   await fill(store);
-  await store.erase({ table: 'people', key: 'p3' });
+  await eraseAsAdvised(store, { table: 'people', key: 'p3' });
   await store.close();
   const decoder = avsc.createFileDecoder(join(dir, 'log-0000000000000001.avro'));
   const offsets: number[] = [];
@@ -132,7 +134,7 @@ describe('a store that opens its log without the whole history in memory', () =>
     await first.close();
     await using store = await open(options);
     expect(store.stats().log.batches).toBeLessThan(10);
-    const erasing = store.erase({ table: 'people', key: 'p1' }, { fields: { email: 'nobody@example.org' } });
+    const erasing = eraseAsAdvised(store, { table: 'people', key: 'p1' }, { fields: { email: 'nobody@example.org' } });
     // More than `keep` retains, one of which gives the row yet another address.
     for (let i = 0; i < 20; i++)
       await store.transact((tx) => tx.people.put({ id: i === 3 ? 'p1' : 'p2', email: `new-${i}@example.org`, age: i }));
@@ -159,8 +161,8 @@ describe('a reader that follows the log', () => {
     reader.changes({ from: 1, erasures: 'handled' }).subscribe(({ offset }) => seen.push(offset));
     const sizes: number[] = [];
     reader.live((db) => db.people.size).subscribe((size) => sizes.push(size));
-    await store.erase({ table: 'people', key: 'p3' }, { fields: { email: 'nobody@example.org' } });
-    await store.erase({ table: 'people', key: 'p4' });
+    await eraseAsAdvised(store, { table: 'people', key: 'p3' }, { fields: { email: 'nobody@example.org' } });
+    await eraseAsAdvised(store, { table: 'people', key: 'p4' });
     await store.transact((tx) => tx.people.update('p5', { age: 0 }));
     await eventually(() => expect(reader.head).toBe(43));
     expect(seen).toEqual(Array.from({ length: 43 }, (_, i) => i + 1));
@@ -175,7 +177,7 @@ describe('a reader that follows the log', () => {
     await fill(store);
     await store.restore(await store.snapshot().toBytes());
     await using reader = await openStore({ ...definitions, log: logOf(), readOnly: true });
-    const { offset } = await store.erase({ table: 'people', key: 'p4' });
+    const { offset } = await eraseAsAdvised(store, { table: 'people', key: 'p4' });
     await reader.waitFor(offset);
     expect([reader.now().people.has('p4'), reader.now().people.size]).toEqual([false, 9]);
   });
@@ -194,7 +196,7 @@ describe('what reads the log meanwhile', () => {
     await eventually(() => expect(seen).toHaveLength(40));
     const to = join(testFolder(), 'copies');
     const copies = [0, 1, 2].map(async (i) => logOf().backup(join(to, String(i))));
-    for (const key of ['p1', 'p2', 'p3']) await store.erase({ table: 'people', key });
+    for (const key of ['p1', 'p2', 'p3']) await eraseAsAdvised(store, { table: 'people', key });
     for (const report of await Promise.all(copies)) expect(report.isWhole).toBe(true);
     await eventually(() => expect(seen).toEqual(Array.from({ length: 43 }, (_, i) => i + 1)));
     stopped.abort();
@@ -206,7 +208,7 @@ describe('folders of older formats', () => {
   it.each(['format-1', 'format-2'])('are written again at the first erasure: %s', async (format) => {
     cpSync(join(root, 'test/golden', format, 'avro'), dir, { recursive: true });
     const store = await openStore({ tables: goldenTables, log: logOf({ isCopy: false }) });
-    const { files } = await store.erase({ table: 'everything', key: 'one' }, { fields: { text: 'gone' } });
+    const { files } = await eraseAsAdvised(store, { table: 'everything', key: 'one' }, { fields: { text: 'gone' } });
     expect(files.rewritten).toContain('log-0000000000000001.avro');
     await store.close();
     expect(await logOf().verify()).toMatchObject({ isWhole: true, head: 6 });
@@ -237,7 +239,7 @@ describe('batches of an older definition', () => {
       fields: { email: { aliases: ['mail'] } },
     });
     const store = await openStore({ tables: { users }, log: logOf() });
-    await store.erase(target, { fields: { email: 'gone' } });
+    await eraseAsAdvised(store, target, { fields: { email: 'gone' } });
     expect([filesWith('a@example.org'), filesWith('b@example.org').length > 0]).toEqual([[], true]);
     expect(store.asOf(1).users.get('a')).toEqual({ id: 'a', email: 'gone' });
     await store.close();
@@ -251,9 +253,11 @@ describe('batches of an older definition', () => {
     const users = table(t.strict({ id: t.string, name: t.string }), options);
     const migrate = { users: { 2: ({ id, mail }: t.TypeOf<typeof People>) => ({ id, name: mail.split('@')[0] }) } };
     await using store = await openStore({ tables: { users }, migrate, log: logOf() });
-    await expect(store.erase(target, { fields: { name: 'x' } })).rejects.toMatchObject({ code: 'SchemaIncompatible' });
+    await expect(eraseAsAdvised(store, target, { fields: { name: 'x' } })).rejects.toMatchObject({
+      code: 'SchemaIncompatible',
+    });
     expect([store.head, store.now().users.get('a')?.name]).toEqual([2, 'a']);
-    await store.erase(target);
+    await eraseAsAdvised(store, target);
     expect(filesWith('a@example.org')).toEqual([]);
     await store.transact((tx) => tx.users.insert({ id: 'c', name: 'c' }));
     store.check();
@@ -266,7 +270,7 @@ describe('a log that several processes share', () => {
     const log = sharedLog(() => Promise.resolve(medium.open()), { name: 'test' });
     await using store = await openStore({ tables: { people }, log, retain: 'all' });
     const target = { table: 'people', key: 'p1' } as const;
-    await expect(store.erase(target)).rejects.toMatchObject({
+    await expect(eraseAsAdvised(store, target)).rejects.toMatchObject({
       code: 'OptionInvalid',
       message: expect.stringContaining('restore a snapshot'),
     });
@@ -296,9 +300,9 @@ describe('a log of which little is in memory', () => {
     await fill(store);
     const target = { table: 'people', key: 'p3' } as const;
     const names = readdirSync(dir);
-    const dry = await store.erase(target, { dryRun: true });
+    const dry = await eraseAsAdvised(store, target, { dryRun: true });
     expect([readdirSync(dir), store.head, filesWith('address-13@').length > 0]).toEqual([names, 40, true]);
-    const receipt = await store.erase(target);
+    const receipt = await eraseAsAdvised(store, target);
     for (const one of [dry, receipt])
       expect(one).toMatchObject({ batches: [4, 14, 24, 34], refolded: ['greetings'], searched: [] });
     for (const address of addressesOf(3)) expect(filesWith(address)).toEqual([]);
@@ -314,7 +318,7 @@ describe('a log of which little is in memory', () => {
     await using store = await openStore({ ...definitions, ...options, log: logOf() });
     await fill(store);
     using follower = await store.project(greetings, { batches: 1 });
-    const erasing = store.erase({ table: 'people', key: 'p3' });
+    const erasing = eraseAsAdvised(store, { table: 'people', key: 'p3' });
     for (let age = 0; age < 30; age++) await store.transact((tx) => tx.people.update('p4', { age }));
     const { offset } = await erasing;
     for (const address of addressesOf(3)) expect(filesWith(address)).toEqual([]);
@@ -328,7 +332,7 @@ describe('a log of which little is in memory', () => {
     await using store = await openStore({ ...definitions, retain: 'all', keep: { batches: 1 }, log: logOf() });
     const put = (id: string, options = {}) => store.transact((tx) => tx.people.put({ id, email: '', age: 1 }), options);
     await put('p1');
-    await store.erase({ table: 'people', key: 'p1' });
+    await eraseAsAdvised(store, { table: 'people', key: 'p1' });
     for (const id of ['p2', 'p3', 'p4']) await put(id);
     type Db = ReturnType<typeof store.now>;
     await put('p5', { expect: { query: (db: Db) => db.greeted.size, since: 1 } });
@@ -351,10 +355,12 @@ describe('a log of which little is in memory', () => {
     };
     const computing = await openWith((y) => y + 1);
     for (const dryRun of [true, false])
-      await expect(computing.erase({ table: 'people', key: 'p1' }, { dryRun })).rejects.toThrow('migration step');
+      await expect(eraseAsAdvised(computing, { table: 'people', key: 'p1' }, { dryRun })).rejects.toThrow(
+        'migration step',
+      );
     await computing.close();
     const renaming = await openWith((y) => y);
-    await renaming.erase({ table: 'people', key: 'p1' });
+    await eraseAsAdvised(renaming, { table: 'people', key: 'p1' });
     await renaming.close();
     await using again = await openWith((y) => y);
     expect(again.batch(1).events.map(({ data }) => data)).toEqual([

@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { createStore, effects, event, openReplica, table } from 'memoir';
 import { describe, expect, it } from 'vitest';
-import { allowWarnings, collectWarnings } from '../../../support/assertions/warnings.js';
+import { collectWarnings } from '../../../support/assertions/warnings.js';
 import {
   ada,
   contentOf,
@@ -12,8 +12,7 @@ import {
   old,
   tables,
 } from '../../../support/stores/mailing-shop.js';
-
-allowWarnings('ErasureIncomplete');
+import { eraseAsAdvised } from '../../../support/stores/erase-as-advised.js';
 
 interface Address {
   readonly Address: unique symbol;
@@ -23,7 +22,7 @@ describe('erasing fields of a row', () => {
   it('replaces all of their values in the present state and in the history', async () => {
     const store = createShop();
     const view = store.now();
-    await store.erase({ table: 'customers', key: 'c1' }, { fields: { email: 'gone@example.org' } });
+    await eraseAsAdvised(store, { table: 'customers', key: 'c1' }, { fields: { email: 'gone@example.org' } });
     expect(store.now().customers.get('c1')).toEqual({
       id: 'c1',
       name: 'Ada',
@@ -47,12 +46,21 @@ describe('erasing fields of a row', () => {
 
   it('replaces the values in events, metadata, ids, streams and projections, but no parts of words', async () => {
     const store = createShop();
-    const { batches, remaining } = await store.erase(
+    const { batches, kept } = await store.erase(
       { table: 'customers', key: 'c1' },
-      { fields: { email: 'gone@example.org' }, meta: { actor: 'admin' } },
+      {
+        fields: { email: 'gone@example.org' },
+        meta: { actor: 'admin' },
+        texts: [old, ada],
+        eraseIn: ['all:ids', 'all:meta', 'all:streams'],
+        keep: ['tickets'],
+      },
     );
     expect(batches).toEqual([1, 2, 3]);
-    expect(store.batch(1)).toMatchObject({ id: undefined, meta: { actor: 'gone@example.org' } });
+    expect(store.batch(1)).toMatchObject({
+      id: expect.stringMatching(/^erased:/),
+      meta: { actor: 'gone@example.org' },
+    });
     expect(store.batch(3).meta).toEqual({ note: `<gone@example.org>, not x${ada}` });
     const [mail, other, counted] = store.batch(3).events;
     expect(mail).toEqual({
@@ -70,24 +78,24 @@ describe('erasing fields of a row', () => {
       { to: `x${ada}`, last: 'for somebody else' },
     ]);
     expect(() => store.asOf(2).contacts).toThrow('incomplete at offset 2');
-    // Rows of other tables belong to the application.
-    expect(remaining).toEqual([{ table: 'tickets', key: 't1' }]);
+    expect(kept).toMatchObject([{ place: 'tickets.text', count: 1 }]);
     expect(store.lastBatch()).toMatchObject({
       meta: { actor: 'admin', erases: { table: 'customers', key: 'c1', fields: ['email'] } },
     });
     const again = store.transact(() => undefined, { id: `signup ${old}`, evenEmpty: false });
-    expect(again).toMatchObject({ appended: false });
+    expect(again).toMatchObject({ offset: 1 });
     store.check();
   });
 
-  it('removes optional fields, and keeps texts that other rows have, unless they are given', async () => {
+  it('removes optional fields, and keeps the same text in other rows', async () => {
     const store = createShop();
-    await store.erase({ table: 'customers', key: 'c1' }, { fields: { phone: undefined, name: 'N. N.' } });
+    await store.erase(
+      { table: 'customers', key: 'c1' },
+      { fields: { phone: undefined, name: 'N. N.' }, keep: ['event:MailSent.text'] },
+    );
     expect(store.asOf(1).customers.get('c1')).toEqual({ id: 'c1', name: 'N. N.', email: old, status: 'active' });
     expect(store.asOf(1).customers.get('c2')?.name).toBe('Ada');
     expect(store.batch(3).events[0]?.data).toMatchObject({ text: `Dear Ada, <${ada}> is confirmed` });
-    await store.erase({ table: 'customers', key: 'c1' }, { fields: { name: 'nobody' }, texts: ['Ada'] });
-    expect(store.batch(3).events[0]?.data).toMatchObject({ text: `Dear erased, <${ada}> is confirmed` });
     store.check();
   });
 });
@@ -95,7 +103,7 @@ describe('erasing fields of a row', () => {
 describe('erasing a whole row', () => {
   it('leaves no trace of it, its key and the rows that are deleted with it', async () => {
     const store = createShop();
-    const { offset } = await store.erase({ table: 'customers', key: 'c1' });
+    const { offset } = await eraseAsAdvised(store, { table: 'customers', key: 'c1' });
     expect(offset).toBe(4);
     const content = contentOf(store);
     for (const text of [old, `"${ada}`, '"c1"', '"t1"']) expect(content).not.toContain(text);
@@ -117,7 +125,7 @@ describe('erasing a whole row', () => {
     const store = createStore({ tables: { customers, orders } });
     store.transact((tx) => tx.customers.insert({ id: 'c1', name: 'Ada', email: ada, status: 'active' }));
     store.transact((tx) => tx.orders.insert({ id: 'o1', customer: 'c1' }));
-    await store.erase({ table: 'customers', key: 'c1' });
+    await eraseAsAdvised(store, { table: 'customers', key: 'c1' });
     for (const offset of [2, 3]) expect(store.asOf(offset).orders.get('o1')).toEqual({ id: 'o1', customer: null });
     store.check();
   });
@@ -125,10 +133,10 @@ describe('erasing a whole row', () => {
   it('erases the history of a row that was deleted before', async () => {
     const store = createShop();
     store.transact((tx) => tx.customers.delete('c1'));
-    const { batches, remaining } = await store.erase({ table: 'customers', key: 'c1' });
+    const { batches, kept } = await eraseAsAdvised(store, { table: 'customers', key: 'c1' });
     expect(batches).toEqual([1, 2, 3, 4]);
     expect(store.history('customers', 'c1')).toEqual([]);
-    expect([remaining, store.history('tickets', 't1')]).toEqual([[], []]);
+    expect([kept, store.history('tickets', 't1')]).toEqual([[], []]);
     expect(contentOf(store)).not.toContain('"c1"');
     store.check();
   });
@@ -137,10 +145,10 @@ describe('erasing a whole row', () => {
 it('a dry run changes nothing, and shows what the erasure then does', async () => {
   const store = createShop();
   const [content, hash] = [contentOf(store), store.stateHash()];
-  const { preview, at: _at, ...dry } = await store.erase({ table: 'customers', key: 'c1' }, { dryRun: true });
+  const { preview, at: _at, ...dry } = await eraseAsAdvised(store, { table: 'customers', key: 'c1' }, { dryRun: true });
   expect([contentOf(store), store.stateHash()]).toEqual([content, hash]);
   expect(preview!.map(({ before }) => before)).toEqual([1, 2, 3].map((offset) => store.batch(offset)));
-  const receipt = await store.erase({ table: 'customers', key: 'c1' });
+  const receipt = await eraseAsAdvised(store, { table: 'customers', key: 'c1' });
   expect(receipt).toEqual({ ...dry, at: store.batch(4).at, holders: receipt.holders });
   const labelsOf = ({ id, meta, events: all }: { id: unknown; meta: unknown; events: unknown }) => [id, meta, all];
   expect(preview!.map(({ after }) => labelsOf(after))).toEqual(
@@ -156,7 +164,7 @@ describe('a store from which values are erased', () => {
     store.transact((tx) => tx.locks.insert({ id: 'l1', until: 10 }));
     store.transact((tx) => tx.customers.insert({ id: 'c1', name: 'Ada', email: old, status: 'active' }));
     now = 10;
-    expect((await store.erase({ table: 'customers', key: 'c1' })).batches).toEqual([2]);
+    expect((await eraseAsAdvised(store, { table: 'customers', key: 'c1' })).batches).toEqual([2]);
     expect([store.history('locks', 'l1').length, store.now().locks.size]).toEqual([1, 1]);
     store.check();
   });
@@ -165,7 +173,7 @@ describe('a store from which values are erased', () => {
     const store = createShop();
     const emails: unknown[] = [];
     store.live((db) => db.customers.get('c1')?.email).subscribe((email) => emails.push(email));
-    const erasing = store.erase({ table: 'customers', key: 'c1' }, { fields: { email: 'x@example.org' } });
+    const erasing = eraseAsAdvised(store, { table: 'customers', key: 'c1' }, { fields: { email: 'x@example.org' } });
     store.transact((tx) => tx.customers.update('c2', { email: 'new@example.org' }));
     const { offset } = await erasing;
     expect(emails).toEqual([ada, 'x@example.org']);
@@ -176,7 +184,7 @@ describe('a store from which values are erased', () => {
   it('names open views, which still show the old values', async () => {
     const store = createShop();
     const view = store.asOf(1, { label: 'report' });
-    const { holders } = await store.erase({ table: 'customers', key: 'c1' });
+    const { holders } = await eraseAsAdvised(store, { table: 'customers', key: 'c1' });
     expect(holders).toContainEqual(expect.objectContaining({ label: 'report', offset: 1 }));
     expect(view.customers.get('c1')?.email).toBe(old);
     view.close();
@@ -188,8 +196,8 @@ describe('a store from which values are erased', () => {
     const replica = openReplica({ tables, events, projections: [copies], stateHash: true });
     const following = replica.follow(store);
     await replica.store.waitFor(store.head);
-    await store.erase({ table: 'customers', key: 'c1' }, { fields: { email: 'x@example.org' } });
-    await store.erase({ table: 'customers', key: 'c2' });
+    await eraseAsAdvised(store, { table: 'customers', key: 'c1' }, { fields: { email: 'x@example.org' } });
+    await eraseAsAdvised(store, { table: 'customers', key: 'c2' });
     await replica.store.waitFor(store.head);
     expect(replica.store.batch(1)).toEqual(store.batch(1));
     expect(replica.store.stateHash()).toBe(store.stateHash());
@@ -207,7 +215,7 @@ describe('a store from which values are erased', () => {
         tx.customers.update('c1', { phone: String(i) });
         tx.emit('MailSent', { to: ada, text: `mail ${i} to ${ada}` });
       });
-    await store.erase({ table: 'customers', key: 'c1' }, { fields: { email: 'gone@example.org' } });
+    await eraseAsAdvised(store, { table: 'customers', key: 'c1' }, { fields: { email: 'gone@example.org' } });
     store.transact((tx) => tx.customers.update('c2', { phone: '1' }));
     await follower.waitFor(store.head);
     const leftTexts = () => {
@@ -230,7 +238,7 @@ describe('a store from which values are erased', () => {
     const { onError, warnings } = collectWarnings();
     const replica = openReplica({ tables, events, projections: [copies], lineage: store.lineage, onError });
     for (const offset of [1, 2]) replica.apply(store.batch(offset));
-    await store.erase({ table: 'customers', key: 'c1' });
+    await eraseAsAdvised(store, { table: 'customers', key: 'c1' });
     replica.apply(store.batch(3));
     expect(await warnings()).toEqual([]);
     expect(() => replica.apply(store.batch(4))).toThrow('restore a snapshot');
@@ -247,7 +255,7 @@ describe('a store from which values are erased', () => {
       );
     for (let i = 0; i < 100; i++) put(i);
     await expect.poll(() => store.stats().history.checkpoints).toBeGreaterThan(0);
-    await store.erase({ table: 'customers', key: 'c3' }, { fields: { email: 'gone@x.org' } });
+    await eraseAsAdvised(store, { table: 'customers', key: 'c3' }, { fields: { email: 'gone@x.org' } });
     for (let i = 100; i < 200; i++) put(i);
     await expect.poll(() => store.stats().history.checkpoints).toBeGreaterThan(0);
     for (const offset of [4, 30, 95, 101, 110, 201]) {
@@ -283,7 +291,7 @@ describe('a store from which values are erased', () => {
     const store = createStore({ tables, events, effects: [mail], onError: () => undefined });
     store.transact((tx) => tx.customers.insert({ id: 'c1', name: 'Ada', email: ada, status: 'active' }));
     store.transact((tx) => tx.emit('MailSent', { to: ada, text: '' }), { id: 'mail 1', meta: { actor: ada } });
-    await store.erase({ table: 'customers', key: 'c1' }, { fields: { email: 'gone@example.org' } });
+    await eraseAsAdvised(store, { table: 'customers', key: 'c1' }, { fields: { email: 'gone@example.org' } });
     expect(JSON.stringify([store.batch(2), store.effects.due('mail')])).not.toContain(ada);
     isDown = false;
     await store.effects.idle();
@@ -302,13 +310,12 @@ describe('a store from which values are erased', () => {
       tx.emit('MailSent', { to: ada as t.Branded<string, Address> });
     });
     const target = { table: 'customers', key: 'c1' } as const;
-    await expect(store.erase(target, { texts: [ada] })).rejects.toMatchObject({
+    await expect(store.erase(target, { eraseIn: ['event:MailSent.to'] })).rejects.toMatchObject({
       code: 'EventInvalid',
       event: 'MailSent',
     });
     expect([store.head, store.batch(1).events[0]?.data.to]).toEqual([1, ada]);
-    await store.erase(target, { fields: { email: 'nobody@example.org' }, texts: [ada] });
-    await store.erase(target, { texts: [] });
+    await store.erase(target, { eraseIn: [{ place: 'event:MailSent.to', value: 'nobody@example.org' }] });
     expect(store.batch(1).events[0]?.data.to).toBe('nobody@example.org');
     store.check();
   });
@@ -316,15 +323,19 @@ describe('a store from which values are erased', () => {
   it('rejects with the errors of the transaction, and changes nothing', async () => {
     const store = createShop();
     const target = { table: 'customers', key: 'c1' } as const;
-    await expect(store.erase(target, { fields: { email: 'other@example.org' } })).rejects.toMatchObject({
+    await expect(eraseAsAdvised(store, target, { fields: { email: 'other@example.org' } })).rejects.toMatchObject({
       code: 'UniqueViolation',
     });
-    await expect(store.erase(target, { fields: { email: 7 as never } })).rejects.toMatchObject({ code: 'RowInvalid' });
-    await expect(store.erase(target, { fields: { id: 'c9' } })).rejects.toMatchObject({ code: 'KeyChanged' });
-    await expect(store.erase({ table: 'customers', key: 'c9' }, { fields: { email: 'x' } })).rejects.toMatchObject({
+    await expect(eraseAsAdvised(store, target, { fields: { email: 7 as never } })).rejects.toMatchObject({
+      code: 'RowInvalid',
+    });
+    await expect(eraseAsAdvised(store, target, { fields: { id: 'c9' } })).rejects.toMatchObject({ code: 'KeyChanged' });
+    await expect(
+      eraseAsAdvised(store, { table: 'customers', key: 'c9' }, { fields: { email: 'x' } }),
+    ).rejects.toMatchObject({
       code: 'RowNotFound',
     });
-    await expect(store.erase({ table: 'contacts', key: 'c1' } as never)).rejects.toMatchObject({
+    await expect(eraseAsAdvised(store, { table: 'contacts', key: 'c1' } as never)).rejects.toMatchObject({
       code: 'OptionInvalid',
     });
     for (const options of [
@@ -336,8 +347,8 @@ describe('a store from which values are erased', () => {
       { meta: 1 },
       { dryRun: 'yes' },
     ])
-      await expect(store.erase(target, options as never)).rejects.toMatchObject({ name: 'MemoirError' });
-    await expect(store.erase({ table: 'nothing', key: 1 } as never)).rejects.toThrow('no table');
+      await expect(eraseAsAdvised(store, target, options as never)).rejects.toMatchObject({ name: 'MemoirError' });
+    await expect(eraseAsAdvised(store, { table: 'nothing', key: 1 } as never)).rejects.toThrow('no table');
     expect(store.head).toBe(3);
     expect(contentOf(store)).toContain(old);
     store.check();

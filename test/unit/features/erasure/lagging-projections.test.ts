@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 
 import { count, groupBy, sum } from '../../../../src/entries/folds.js';
 import { createStore, readAt, table } from '../../../../src/entries/index.js';
+import { eraseAsAdvised } from '../../../support/stores/erase-as-advised.js';
 
 const people = table(t.strict({ id: t.string, city: t.string }), { primaryKey: 'id' });
 const cities = groupBy({ name: 'cities', of: { people }, by: 'city', measures: { n: count() } });
@@ -21,7 +22,7 @@ it('a background projection that lags behind an erasure refuses the states that 
   for (let i = 0; i < 200; i++) put(`p${i}`, 'Leeds');
   const before = put('bob', 'York');
   const lost = [put('ada', 'York'), put('eve', 'York')];
-  const { offset } = await store.erase({ table: 'people', key: 'ada' }, { texts: [] });
+  const { offset } = await eraseAsAdvised(store, { table: 'people', key: 'ada' });
   expect(follower.head).toBeLessThan(before);
   await follower.waitFor(offset);
 

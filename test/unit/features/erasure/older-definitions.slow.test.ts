@@ -7,9 +7,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { filesWith } from '../../../support/folders/folder-contents.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { fastDisk } from '../../../support/logs/fast-disk.js';
-import { allowWarnings } from '../../../support/assertions/warnings.js';
-
-allowWarnings('ErasureIncomplete');
+import { eraseAsAdvised } from '../../../support/stores/erase-as-advised.js';
 
 let dir: string;
 beforeEach(() => {
@@ -70,12 +68,12 @@ describe.each(codecs)('erasing from rows as $name that are from an older definit
     await insert(codec, older, { id: 'r1', a: before }, true);
     const store = await open(codec, newer);
     const content = contentOf(store);
-    await expect(store.erase({ table: 'rows', key: 'r1' }, { fields: { a: after } })).rejects.toMatchObject({
+    await expect(eraseAsAdvised(store, { table: 'rows', key: 'r1' }, { fields: { a: after } })).rejects.toMatchObject({
       code: 'SchemaIncompatible',
       message: expect.stringContaining('does not allow one of the new values'),
     });
     expect(contentOf(store)).toEqual(content);
-    await store.erase({ table: 'rows', key: 'r1' });
+    await eraseAsAdvised(store, { table: 'rows', key: 'r1' });
     await store.close();
     expect(await logOf(codec).verify()).toMatchObject({ isWhole: true, head: 2 });
     await using again = await open(codec, newer);
@@ -90,7 +88,7 @@ describe.each(codecs)('erasing from rows as $name that are from an older definit
     });
     const store = await open(codec, newer);
     await store.transact((tx) => tx.rows.update('r1', { a: 'a secret' }));
-    await store.erase({ table: 'rows', key: 'r1' }, { fields: { a: 'gone' } });
+    await eraseAsAdvised(store, { table: 'rows', key: 'r1' }, { fields: { a: 'gone' } });
     const content = contentOf(store);
     expect(content.states.map(([row]) => row?.['a'])).toEqual(['none', 'gone', 'gone']);
     await store.close();
@@ -108,7 +106,7 @@ describe.each(codecs)('erasing from rows as $name that are from an older definit
     await before.transact((tx) => tx.rows.update(['y', 1], { a: 'other secret' }));
     await before.close();
     await using store = await open(codec, table(t.strict({ kind: t.string, id: t.Int, a: t.string }), key));
-    await store.erase({ table: 'rows', key: ['y', 1] });
+    await eraseAsAdvised(store, { table: 'rows', key: ['y', 1] });
     expect(isInFiles('secret')).toBe(false);
   });
 
@@ -119,11 +117,13 @@ describe.each(codecs)('erasing from rows as $name that are from an older definit
     await store.close();
     const migrate = { rows: { 2: ({ id, mail }: Row) => ({ id, email: mail }) } };
     await using newer = await open(codec, rowsWith({ email: t.string }), { migrate });
-    await expect(newer.erase({ table: 'rows', key: 'r1' }, { fields: { email: 'gone' } })).rejects.toMatchObject({
+    await expect(
+      eraseAsAdvised(newer, { table: 'rows', key: 'r1' }, { fields: { email: 'gone' } }),
+    ).rejects.toMatchObject({
       code: 'SchemaIncompatible',
       message: expect.stringContaining('the snapshot of offset 1'),
     });
-    await newer.erase({ table: 'rows', key: 'r1' });
+    await eraseAsAdvised(newer, { table: 'rows', key: 'r1' });
     expect(isInFiles('secret')).toBe(false);
   });
 });
@@ -136,6 +136,6 @@ it('names rows of tables that the program no longer defines, if they have an old
   await older.close();
   await using store = await openStore({ tables: { rows }, retired: ['notes'], log: logOf() });
   await store.transact((tx) => tx.rows.insert({ id: 'r1', a: 'Ada Lovelace' }));
-  const { remaining } = await store.erase({ table: 'rows', key: 'r1' });
+  const { remaining } = await eraseAsAdvised(store, { table: 'rows', key: 'r1' });
   expect(remaining).toEqual([{ table: 'notes', key: 'n1' }]);
 });

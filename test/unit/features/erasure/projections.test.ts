@@ -3,9 +3,7 @@ import { createStore, event, MemoirError, openReplica, projection, readSnapshot,
 import { count, groupBy } from 'memoir/folds';
 import { filter, firstValueFrom } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { allowWarnings } from '../../../support/assertions/warnings.js';
-
-allowWarnings('ErasureIncomplete');
+import { eraseAsAdvised } from '../../../support/stores/erase-as-advised.js';
 
 const people = table(t.strict({ id: t.string, city: t.string }), { primaryKey: 'id' });
 const items = table(t.strict({ id: t.string, kind: t.string }), { primaryKey: 'id' });
@@ -24,6 +22,8 @@ const visits = projection({
   on: { Visited: (tx, { data: { city } }) => void tx.visits.put({ city, n: (tx.visits.get(city)?.n ?? 0) + 1 }) },
 });
 const definitions = { tables, events, projections: [cities, kinds, visits] } as const;
+/** Says that whatever has this city is the person's. */
+const YORK = { texts: ['York'] };
 const p1 = { table: 'people', key: 'p1' } as const;
 const stale = expect.objectContaining({ code: 'ProjectionStale', projection: 'cities' }) as Error;
 
@@ -45,7 +45,7 @@ function fill(store: ReturnType<typeof create>): typeof store {
 describe('the projections of a store', () => {
   it('are folded again if their input changes, and keep the rows of others', async () => {
     const store = fill(create());
-    expect(await store.erase(p1)).toMatchObject({ refolded: ['cities', 'kinds', 'visits'], searched: [] });
+    expect(await eraseAsAdvised(store, p1)).toMatchObject({ refolded: ['cities', 'kinds', 'visits'], searched: [] });
     store.transact((tx) => tx.people.delete('p2'));
     expect([...store.now().cities.scan()]).toEqual([{ city: 'New York', n: 1 }]);
     expect([...store.now().visits.scan()].map(({ city }) => city)).toEqual(['New York', 'erased']);
@@ -56,9 +56,9 @@ describe('the projections of a store', () => {
   it('throw on reads of exactly those past states from which an erasure has removed rows', async () => {
     const store = fill(create());
     const open = store.asOf(3);
-    await store.erase(p1);
+    await eraseAsAdvised(store, p1);
     store.transact((tx) => tx.people.insert({ id: 'p4', city: 'Leeds' }));
-    await store.erase({ table: 'people', key: 'p4' }, { fields: { city: 'nowhere' } });
+    await eraseAsAdvised(store, { table: 'people', key: 'p4' }, { fields: { city: 'nowhere' } });
     for (const offset of [3, 4, 6]) expect(() => store.asOf(offset).cities).toThrow(stale);
     expect(() => store.asOf(3).cities).toThrow('read it at offset 5 or later');
     for (const offset of [2, 5]) expect([...store.asOf(offset).cities.scan()]).toEqual([{ city: 'New York', n: 2 }]);
@@ -78,26 +78,29 @@ describe('the projections of a store', () => {
     const store = createStore({ tables: { accounts }, projections: [highest] });
     for (const [id, salary] of Object.entries({ a: 10, b: 98_765, c: 20 }))
       store.transact((tx) => tx.accounts.insert({ id, salary }));
-    await store.erase({ table: 'accounts', key: 'b' }, { fields: { salary: 0 } });
+    await eraseAsAdvised(store, { table: 'accounts', key: 'b' }, { fields: { salary: 0 } });
     expect([highest.read(store.asOf(1)), store.read(highest.read)]).toEqual([10, 20]);
     expect(JSON.stringify([2, 3, 4].map((offset) => store.batch(offset).changes))).not.toContain('98765');
   });
 
-  it('fall back to search-and-replace only if refolding needs deleted batches, as the receipt reports', async () => {
+  it('fall back to `eraseIn` only if refolding needs deleted batches, as the receipt reports', async () => {
     const store = fill(create(1));
-    expect(await store.erase(p1)).toMatchObject({ refolded: ['cities', 'kinds'], searched: ['visits'] });
+    expect(await eraseAsAdvised(store, p1, YORK)).toMatchObject({
+      refolded: ['cities', 'kinds'],
+      searched: ['visits'],
+    });
     expect([...store.now().cities.scan()]).toEqual([{ city: 'New York', n: 2 }]);
     expect([...store.now().visits.scan()]).toEqual([{ city: 'New York', n: 1 }]);
   });
 
-  it('keep their past states readable after search-and-replace, since they cannot be rebuilt', async () => {
+  it('keep their past states readable after `eraseIn`, since they cannot be rebuilt', async () => {
     const store = fill(create(1));
-    await store.erase(p1);
+    await eraseAsAdvised(store, p1, YORK);
     expect([...store.asOf(4).visits.scan()]).toEqual([{ city: 'New York', n: 1 }]);
     await expect(store.rebuild(visits)).rejects.toMatchObject({ code: 'OffsetCompacted' });
   });
 
-  it('fall back to search-and-replace if their folds fail without the erased values', async () => {
+  it('fall back to `eraseIn` if their folds fail without the erased values', async () => {
     const firsts = projection({
       name: 'firsts',
       events,
@@ -110,7 +113,10 @@ describe('the projections of a store', () => {
         tx.people.put({ id: city === 'Hull' ? 'p2' : 'p1', city }),
         tx.emit('Visited', { city }),
       ]);
-    expect(await store.erase(p1)).toMatchObject({ refolded: [], searched: ['firsts'] });
+    expect(await eraseAsAdvised(store, p1, { texts: ['York', 'Leeds'] })).toMatchObject({
+      refolded: [],
+      searched: ['firsts'],
+    });
     expect([...store.now().firsts.scan()]).toEqual([{ city: 'Hull' }]);
   });
 
@@ -125,7 +131,7 @@ describe('the projections of a store', () => {
         if (error instanceof MemoirError && error.reason === 'ErasureMissed') missed.push(error.table);
       };
       const store = fill(createStore({ ...definitions, keep: { batches }, onError }));
-      const { offset } = await store.erase(p1, { fields: { city: 'nowhere' } });
+      const { offset } = await eraseAsAdvised(store, p1, { ...YORK, fields: { city: 'nowhere' } });
       const erases = store.batch(offset).meta['erases'];
       expect(erases).toMatchObject({ others: { visits: store.now().visits.size } });
       expect(erases).toHaveProperty('removedFrom', expect.arrayContaining(['cities', 'visits']));
@@ -143,7 +149,7 @@ describe('the projections of a store', () => {
     using replica = openReplica({ ...definitions, projectionPast, stateHash: true });
     void replica.follow(store);
     await replica.store.waitFor(store.head);
-    await store.erase(p1, { fields: { city: 'nowhere' } });
+    await eraseAsAdvised(store, p1, { fields: { city: 'nowhere' } });
     await replica.store.waitFor(store.head);
     for (let offset = 1; offset <= store.head; offset++)
       expect(replica.store.batch(offset)).toEqual(store.batch(offset));
@@ -155,7 +161,7 @@ describe('the projections of a store', () => {
     const store = fill(create());
     using replica = openReplica({ ...definitions, lineage: store.lineage });
     for (const offset of [1, 2, 3, 4]) replica.apply(store.batch(offset));
-    await store.erase(p1, { fields: { city: 'nowhere' } });
+    await eraseAsAdvised(store, p1, { fields: { city: 'nowhere' } });
     expect(() => replica.apply(store.batch(5))).toThrow('restore a snapshot');
   });
 });
@@ -166,7 +172,7 @@ describe('a projection that follows a store', () => {
     using follower = await store.project(kinds);
     store.transact((tx) => tx.people.insert({ id: 'p1', city: 'York' }), { meta: { from: 'York' } });
     await follower.waitFor(1);
-    await store.erase(p1);
+    await store.erase(p1, { eraseIn: ['all:meta'] });
     store.transact((tx) => tx.items.insert({ id: 'b', kind: 'York' }));
     await follower.waitFor(store.head);
     expect([follower.now().kinds.get('York')?.n, follower.batch(1).meta]).toEqual([1, { from: 'erased' }]);
@@ -179,7 +185,7 @@ describe('a projection that follows a store', () => {
     follower
       .changes({ tables: ['cities'] })
       .subscribe(({ changes }) => seen.push(...changes.map(({ kind, key }) => [kind, key])));
-    await store.erase(p1, { fields: { city: 'nowhere' } });
+    await eraseAsAdvised(store, p1, { fields: { city: 'nowhere' } });
     await follower.waitFor(store.head);
     expect(seen).toEqual([
       ['delete', 'York'],
@@ -187,13 +193,13 @@ describe('a projection that follows a store', () => {
     ]);
   });
 
-  it('falls back to search-and-replace if refolding needs deleted batches, as the receipt reports', async () => {
+  it('falls back to `eraseIn` if refolding needs deleted batches, as the receipt reports', async () => {
     const store = createStore({ tables, events, keep: { batches: 1 } });
     using follower = await store.project(visits, { hold: true });
     fill(store as never);
     await follower.waitFor(store.head);
     store.compact(store.head);
-    expect((await store.erase(p1)).searched).toEqual(['visits']);
+    expect((await eraseAsAdvised(store, p1, { ...YORK, eraseIn: ['projection:visits'] })).searched).toEqual(['visits']);
     await follower.waitFor(store.head);
     expect([...follower.now().visits.scan()]).toEqual([{ city: 'New York', n: 1 }]);
   });
@@ -202,7 +208,7 @@ describe('a projection that follows a store', () => {
     const store = fill(create());
     using first = await store.project(cities);
     const snapshot = await readSnapshot(await first.snapshot().toBytes());
-    const erasing = store.erase(p1);
+    const erasing = eraseAsAdvised(store, p1);
     using during = await store.project(cities);
     const { offset } = await erasing;
     using after = await store.project(cities, { snapshot });
@@ -230,7 +236,7 @@ it('a projection loses only the data that it has derived from an erased text', a
   });
   const store = createStore({ tables: { customers }, projections: [card] });
   for (const id of ['c1', 'c2']) store.transact((tx) => tx.customers.insert({ id, name: 'Ada' }));
-  await store.erase({ table: 'customers', key: 'c1' }, { fields: { name: 'nobody' } });
+  await eraseAsAdvised(store, { table: 'customers', key: 'c1' }, { fields: { name: 'nobody' } });
   expect([...store.now().cards.scan()]).toEqual([
     { id: 'c1', title: 'NOBODY', changed: 'in 3' },
     { id: 'c2', title: 'ADA', changed: 'in 2' },

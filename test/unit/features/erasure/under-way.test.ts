@@ -1,6 +1,7 @@
 import * as t from 'io-ts';
 import { createStore, effects, event, projection, table, undoStacks } from 'memoir';
 import { describe, expect, it } from 'vitest';
+import { eraseAsAdvised } from '../../../support/stores/erase-as-advised.js';
 
 const users = table(t.strict({ id: t.string, email: t.string }), { primaryKey: 'id', indexes: { byEmail: ['email'] } });
 const orders = table(t.strict({ id: t.string, user: t.string }), {
@@ -54,7 +55,7 @@ describe.each([
       },
       { meta: { actor: email } },
     );
-    await store.erase(zed, options);
+    await eraseAsAdvised(store, zed, { ...options, texts: [email] });
     open();
     await running;
     expect(store.now().notes.get('n1')?.text).toBe('nothing');
@@ -63,7 +64,7 @@ describe.each([
 
   it('conflicts with an expected query that reads it, and not with one of another table', async () => {
     const store = fill(createStore(definitions));
-    await store.erase(zed, options);
+    await eraseAsAdvised(store, zed, options);
     const expecting = (query: (db: Db) => unknown) => () => store.transact(() => 1, { expect: { query, since: 1 } });
     expect(expecting(read)).toThrow(expect.objectContaining({ code: 'Conflict', offset: 2 }) as Error);
     expect(expecting((db) => db.notes.size)().result).toBe(1);
@@ -81,7 +82,7 @@ describe('work that is under way during an erasure', () => {
         await opened;
       }),
     );
-    await store.erase(zed);
+    await eraseAsAdvised(store, zed);
     open();
     await Promise.all(running);
     expect(read).toEqual([email, 0, 'erased']);
@@ -95,7 +96,7 @@ describe('work that is under way during an erasure', () => {
       store.undo(2);
       store.transact((tx) => tx.notes.insert({ id: 'n1', text: [...tx.stream('mails').read()][0]!.data.to }));
     });
-    await store.erase(zed);
+    await eraseAsAdvised(store, zed);
     expect([store.head, store.now().users.size, store.now().notes.get('n1')?.text]).toEqual([5, 0, 'erased']);
     expect(logOf(store)).not.toContain(email);
   });
@@ -105,7 +106,7 @@ describe('work that is under way during an erasure', () => {
     const stacks = undoStacks(store);
     expect(stacks.undoable(email)).toEqual([1]);
     store.changes().subscribe(() => stacks.undoable(email));
-    await store.erase(zed, { fields: { email: 'gone' } });
+    await eraseAsAdvised(store, zed, { fields: { email: 'gone' } });
     expect([stacks.undoable(email), stacks.undoable('gone')]).toEqual([[], [1]]);
   });
 
@@ -124,7 +125,7 @@ describe('work that is under way during an erasure', () => {
         .then(() => store.rebuild(mails))
         .catch((error: unknown) => error);
     });
-    await store.erase(zed);
+    await eraseAsAdvised(store, zed);
     expect(await rebuilding).toMatchObject({ code: 'WaitAborted' });
     expect(logOf(store)).not.toContain(email);
   });
@@ -153,7 +154,7 @@ describe('work that is under way during an erasure', () => {
     fill(store as unknown as Store);
     store.transact((tx) => tx.emit('Pinged', {}));
     await called.opened;
-    await store.erase(zed);
+    await eraseAsAdvised(store, zed);
     erased.open();
     await store.effects.idle();
     expect(seen).toEqual([

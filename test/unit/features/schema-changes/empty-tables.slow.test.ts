@@ -5,7 +5,6 @@ import { memoir, valuesIn } from '../../../../cli/test/support/memoir.js';
 import { planRelease } from '../../../../src/entries/index.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
 import type { Row } from '../../../model/harness/store-types.js';
-import { allowWarnings } from '../../../support/assertions/warnings.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import {
   openRelease,
@@ -16,8 +15,6 @@ import {
   type Release,
   type Work,
 } from '../../../support/stores/releases.js';
-
-allowWarnings('ErasureIncomplete');
 
 const rooms = rowsWith();
 const withTools = (fields: z.ZodRawShape, options = {}) => ({ tables: { rooms, tools: rowsWith(fields, options) } });

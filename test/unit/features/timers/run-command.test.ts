@@ -20,6 +20,7 @@ import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { holdBuild, orders as sales, spent } from '../../../support/stores/online-rebuilds.js';
 import { releaseFolder, type Work } from '../../../support/stores/releases.js';
 import { cancel, command, Order, orders, place, tables, timesIn } from '../../../support/stores/timed-orders.js';
+import { eraseAsAdvised, refusedPlaces } from '../../../support/stores/erase-as-advised.js';
 
 function manual() {
   const clock = { now: 1000 };
@@ -296,16 +297,16 @@ describe('an erasure', () => {
       personal({ fields: { email: 'erased', age: undefined } }),
       { email: 'old@home.org', age: 36 },
     ],
-    ['by a search', {}, { email: 'ada@example.com' }],
+    ['by `eraseIn`', {}, { email: 'ada@example.com' }],
     [
-      'by a search, if the declaration names the caller',
+      'by `eraseIn`, if the declaration names the caller',
       personal({ key: (_: unknown, user: { id: string }) => user.id, fields: { email: '-' } }),
       { email: 'ada@example.com' },
     ],
   ])('changes the input and the key of a timer %s', async (_, options, input) => {
     const { store, sent } = mailing(options, { person: 'p1', ...input });
-    await store.erase({ table: 'people', key: 'p1' });
-    expect(listTimers(store.now())).toMatchObject([{ key: 'people-erased' }]);
+    await eraseAsAdvised(store, { table: 'people', key: 'p1' });
+    expect(listTimers(store.now())).toMatchObject([{ key: expect.stringMatching(/^erased:/) }]);
     await store.fireTimers();
     expect(sent).toEqual([{ person: expect.any(String), email: 'erased' }]);
     expect(JSON.stringify(Array.from({ length: store.head }, (__, i) => store.batch(i + 1)))).not.toContain(
@@ -313,10 +314,10 @@ describe('an erasure', () => {
     );
   });
 
-  it('is incomplete if an undeclared input has a value that no search finds', async () => {
+  it('is refused if an undeclared input has a value that no search finds', async () => {
     const { store } = mailing({}, { person: 'p1', email: 'ada@example.com', age: 36 });
-    const receipt = await store.erase({ table: 'people', key: 'p1' });
-    expect(receipt).toMatchObject({ isComplete: false, undeclared: [{ kind: 'command', name: 'mail' }] });
+    const erasing = store.erase({ table: 'people', key: 'p1' }, { eraseIn: ['command:mail', 'all:ids'] });
+    expect(await refusedPlaces(erasing)).toEqual({ 'command:mail': 'keep' });
   });
 
   it('cannot make an input invalid', () => {

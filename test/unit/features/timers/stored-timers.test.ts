@@ -14,6 +14,8 @@ import {
 import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 import { events, reminders, tables, textsOf } from '../../../support/stores/reminders.js';
 import { openAsRollbacks } from '../../../support/stores/omissions.js';
+import { erasedId } from '../../../../src/log/erasure/erased-ids.js';
+import { eraseAsAdvised } from '../../../support/stores/erase-as-advised.js';
 
 openAsRollbacks();
 
@@ -84,13 +86,13 @@ describe('stored timers', () => {
       store.transact((tx) => schedule(tx, 'Reminded', { text }, { at, key: text, stream: email, meta: { email } }));
     }
     await store.fireTimers();
-    await store.erase({ table: 'people', key: 'p' }, { fields: { email: 'gone' }, texts: [email] });
-    expect(listTimers(store.now()).map(({ key }) => key)).toEqual(['1 gone', '5000 gone']);
+    await eraseAsAdvised(store, { table: 'people', key: 'p' }, { fields: { email: 'gone' }, texts: [email] });
+    expect(listTimers(store.now()).map(({ key }) => key)).toEqual([erasedId(`1 ${email}`), erasedId(`5000 ${email}`)]);
     clock.now = 5000;
     await store.fireTimers();
     const history = Array.from({ length: store.head }, (_, i) => [store.batch(i + 1), listTimers(store.asOf(i))]);
     expect(JSON.stringify(history) + textOf(await store.snapshot().toBytes())).not.toContain('ada@');
-    expect(textsOf(store)).toEqual(['2 gone', '5000 gone']);
+    expect(textsOf(store)).toEqual(['erased', 'erased']);
     store.check();
   });
 

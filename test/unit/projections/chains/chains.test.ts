@@ -10,6 +10,7 @@ import {
 } from '../../../../src/entries/index.js';
 import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 import { amounts, audit, bids, events, prices, tables, wealth } from '../../../support/projections/auctions.js';
+import { eraseAsAdvised } from '../../../support/stores/erase-as-advised.js';
 
 const chain = (source = prices(), shape = {}) => [wealth(), source, bids(1, shape), audit()] as const;
 const offer = (n: number) => ({ item: 'lamp', person: 'ada', n });
@@ -171,7 +172,7 @@ describe('a source whose rows the log does not reproduce', () => {
     expect(warnings).toContain('SourceDiffers prices');
   });
 
-  it('does not reintroduce text erased by search-and-replace when a dependent projection is rebuilt', async () => {
+  it('does not reintroduce text erased by `eraseIn` when a dependent projection is rebuilt', async () => {
     const { warnings, onError } = await auction();
     const names = (canFold: () => boolean) =>
       projection({
@@ -193,7 +194,7 @@ describe('a source whose rows the log does not reproduce', () => {
     store.transact((tx) => tx.people.put({ id: 'Lovelace', n: 1 }));
     for (const n of [2, 3]) store.transact((tx) => tx.emit('Bid', { item: 'lace', person: 'bob', n }));
     isErasing = true;
-    expect((await store.erase({ table: 'people', key: 'Lovelace' })).searched).toEqual(['names', 'audit']);
+    expect((await eraseAsAdvised(store, { table: 'people', key: 'Lovelace' })).searched).toEqual(['names', 'audit']);
     isErasing = false;
     await store.rebuild(audit(2));
     expect([...store.now().audit.scan()]).toEqual([]);

@@ -6,6 +6,7 @@ import { describe, expect, it } from 'vitest';
 
 import { errorOf } from '../../../support/assertions/thrown-errors.js';
 import { events, payments, paymentStore, tables, totalsOf, users } from '../../../support/stores/payment-pipelines.js';
+import { eraseAsAdvised } from '../../../support/stores/erase-as-advised.js';
 
 type Input = DurablePipelineInput<typeof tables, { users: typeof users }, typeof events>;
 type Payment = { user: string; sum: number };
@@ -137,7 +138,7 @@ describe('the state of durable operators', () => {
     store.transact((tx) => tx.users.put({ id: 'u1', city: 'Lovelace' }));
     pay('Lovelace', 1);
     for (let i = 0; i < 50; i++) pay('bob', 1);
-    const receipt = await store.erase({ table: 'users', key: 'u1' }, { allowIncomplete: true });
+    const receipt = await eraseAsAdvised(store, { table: 'users', key: 'u1' });
     expect(receipt.searched).toEqual(['totals']);
     expect(JSON.stringify(statesOf(store))).not.toContain('Lovelace');
     pay('bob', 1);

@@ -19,6 +19,7 @@ import {
   users,
   type Pipe,
 } from '../../../support/stores/payment-pipelines.js';
+import { eraseAsAdvised } from '../../../support/stores/erase-as-advised.js';
 
 const hidden = (offset: number) => ({ reason: 'HiddenState', projection: 'totals', offset });
 
@@ -97,7 +98,7 @@ describe('the second subscription starts again', () => {
     store.transact((tx) => tx.users.put({ id: 'u1', city: 'Lovelace' }));
     for (let i = 0; i < 20; i++) pay('ada', 1);
     expect(held()).toContain('Lovelace');
-    await store.erase({ table: 'users', key: 'u1' });
+    await eraseAsAdvised(store, { table: 'users', key: 'u1' });
     expect(held()).not.toContain('Lovelace');
     // Transactions may continue with the subscription of the scrub.
     await scrubbed(store);
@@ -221,7 +222,7 @@ describe.each(['development', 'production'] as const)('outside transactions, in 
     store.transact((tx) => tx.users.put({ id: 'u1', city: 'Lovelace' }));
     await totals.waitFor(pay('Lovelace', 1));
     await totals.replay(5);
-    await store.erase({ table: 'users', key: 'u1' });
+    await eraseAsAdvised(store, { table: 'users', key: 'u1' });
     await totals.waitFor(pay('ada', 8));
     const found = errors.filter(({ reason }) => reason === 'HiddenState');
     expect([totals.now().totals.get('ada')?.sum, found]).toEqual([15, []]);
@@ -245,7 +246,7 @@ describe('check()', () => {
     const { store, pay } = paymentStore({ mode: 'production', scrub: false, projections: [totalsOf(onlyAt(2))] });
     pay('ada', 1);
     store.transact((tx) => tx.users.put({ id: 'u1', city: 'York' }));
-    await store.erase({ table: 'users', key: 'u1' });
+    await eraseAsAdvised(store, { table: 'users', key: 'u1' });
     pay('ada', 1);
     expect(() => store.check()).toThrow(expect.objectContaining({ reason: 'HiddenState' }) as MemoirError);
   });

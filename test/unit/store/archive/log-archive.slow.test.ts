@@ -16,6 +16,7 @@ import { sharedLog } from '../../../../src/storage/blocks/shared-log.js';
 import { platform } from '../../../../src/platform/platform.js';
 import { events, fill, LedgerFolder, tables, type Ledger } from '../../../support/stores/ledger.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
+import { eraseAsAdvised } from '../../../support/stores/erase-as-advised.js';
 
 const SMALL = { keep: { batches: 10 }, retain: 'all' };
 
@@ -123,7 +124,7 @@ describe('reads in time slices', () => {
     const seen: boolean[] = [];
     for await (const { batch, view } of store.stepsAsync({ from: 10, to: 40 })) {
       seen.push(view.accounts.has(3));
-      if (batch.offset === 20) await store.erase({ table: 'accounts', key: 3 });
+      if (batch.offset === 20) await eraseAsAdvised(store, { table: 'accounts', key: 3 });
     }
     expect(seen.lastIndexOf(true)).toBe(10);
     expect(await store.historyAsync('accounts', 3)).toEqual([]);
@@ -146,7 +147,8 @@ describe('an event stream that is being read', () => {
     await fill(store, 30);
     const actors = [];
     for (const { meta } of store.stream('payments').read()) {
-      if (actors.push(meta.actor) === 1) await store.erase({ table: 'accounts', key: 77 }, { texts: ['Ada Lovelace'] });
+      if (actors.push(meta.actor) === 1)
+        await eraseAsAdvised(store, { table: 'accounts', key: 77 }, { texts: ['Ada Lovelace'] });
     }
     expect(actors).toEqual(['Ada Lovelace', 'erased']);
   });

@@ -138,6 +138,6 @@ describe('personal', () => {
 
   it('lets an erasure run if all events have it', async () => {
     const store = storeWith({ events: { Mailed: event(events.Mailed, { personal: [] }) } });
-    expect(await store.erase(ada)).toMatchObject({ offset: 2, isComplete: true });
+    expect(await store.erase(ada)).toMatchObject({ offset: 2, kept: [] });
   });
 });

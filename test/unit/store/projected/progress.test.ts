@@ -9,6 +9,7 @@ import { describe, expect, it } from 'vitest';
 
 import { fakeNode, tables as ofNode } from '../../../support/state-machines/replaced-machines.js';
 import { events, payments, paymentStore, tables, totalsOf, users } from '../../../support/stores/payment-pipelines.js';
+import { eraseAsAdvised } from '../../../support/stores/erase-as-advised.js';
 
 // Both fail for an unknown user, and store a number that a search for erased strings cannot find.
 const KINDS = {
@@ -201,7 +202,7 @@ describe.each(['pipeline', 'fold'] as const)('a background %s', (kind) => {
 
   it('reports a failed refold, and keeps nothing of the erased row', async () => {
     const { store, errors, report, inner } = await started(kind);
-    const { offset, notReached } = await store.erase(ADA);
+    const { offset, notReached } = await eraseAsAdvised(store, ADA);
     expect(notReached.join()).toMatch(/projection totals, until.*projection copies, until/);
     await expect(report.waitFor(offset)).rejects.toMatchObject(STOPPED);
     expect(errors).toContainEqual(expect.objectContaining({ code: 'ProjectionFailed', reason: 'HistoryErased' }));
@@ -215,9 +216,9 @@ describe.each(['pipeline', 'fold'] as const)('a background %s', (kind) => {
       const { users: copied, totals } = report.stats().tables;
       return [report.head, copied.rows, totals.rows, inner.stats().tables.copies.rows];
     };
-    await store.erase(ADA, { dryRun: true });
+    await eraseAsAdvised(store, ADA, { dryRun: true });
     expect(sizes()).toEqual([2, 1, 1, 1]);
-    await store.erase(ADA);
+    await eraseAsAdvised(store, ADA);
     expect(sizes()).toEqual([0, 0, 0, 0]);
   });
 });
@@ -225,7 +226,7 @@ describe.each(['pipeline', 'fold'] as const)('a background %s', (kind) => {
 it('a fold parks the batches that fail after an erasure, and its followers keep no old values', async () => {
   const { store, report, inner } = await started('fold', 5);
   const snapshot = await readSnapshot(await inner.snapshot().toBytes());
-  await inner.waitFor((await store.erase(ADA)).offset);
+  await inner.waitFor((await eraseAsAdvised(store, ADA)).offset);
   expect([report.now().totals.size, inner.now().copies.size]).toEqual([0, 0]);
   expect(metrics(store).text()).toMatch(/^memoir_projection_parked_batches.* 1$/m);
   expect((await report.project(copies, { snapshot })).now().copies.size).toBe(0);
@@ -244,7 +245,7 @@ it.each(['rows', 'log'] as const)('parked entries of a fold from %s keep nothing
   const report = await store.project(failing, { retry: { times: 0 }, parkedMax: 10 });
   const parked = (): string => inspect(report.parked, { depth: null });
   expect(parked()).toContain('York');
-  await report.waitFor((await store.erase(ADA)).offset);
+  await report.waitFor((await eraseAsAdvised(store, ADA)).offset);
   expect(parked()).not.toContain('York');
 });
 

@@ -26,6 +26,7 @@ import {
   type Store,
 } from '../../../support/stores/building-stores.js';
 import { centsIn, holdBuild, orders, spent } from '../../../support/stores/online-rebuilds.js';
+import { eraseAsAdvised } from '../../../support/stores/erase-as-advised.js';
 
 const STALE = 'ProjectionStale';
 
@@ -221,7 +222,7 @@ describe('an online rebuild', () => {
   it('keeps no erased value in its last error', async () => {
     const store = await open(await filled(folder()), [broken()]);
     await expect(store.waitForRebuilds()).rejects.toThrow('buyer-1@');
-    await store.erase({ table: 'orders', key: 1 }, { allowIncomplete: true });
+    await eraseAsAdvised(store, { table: 'orders', key: 1 });
     expect(JSON.stringify(store.stats().rebuilds)).not.toContain('buyer-1@');
     expect(errors.splice(0)).toHaveLength(1);
   });

@@ -23,6 +23,7 @@ import { ledgerInFolder } from '../../../support/projections/ledger-logs.js';
 import { DERIVED, Ledger, projectionsOf, type LedgerStore } from '../../../support/projections/ledger.js';
 import { authenticate } from '../../../support/servers/served-bank.js';
 import { callerOf } from '../../../support/servers/served-desk.js';
+import { eraseAsAdvised } from '../../../support/stores/erase-as-advised.js';
 
 const rowsIn = (view: object, names = DERIVED) => names.map((name) => [...(view as View<Tables>)[name]!.scan()]);
 const byCents = queryOn(projectionsOf(2)[0].tables)('balances', { orderBy: [{ cents: 'asc' }, { id: 'asc' }] });
@@ -100,7 +101,7 @@ describe.each([
     let live: unknown;
     reader.live((db) => rowsIn(db)).subscribe((rows) => (live = rows));
     expect(JSON.stringify(live)).toContain('secret');
-    await store.erase({ table: 'accounts', key: 'a1' }, { texts: [] });
+    await eraseAsAdvised(store, { table: 'accounts', key: 'a1' });
     await reader.waitFor(store.head);
     const expected = await readAt(reader, store.head, (db) => rowsIn(db));
     expect([live, rowsIn(reader.now())]).toEqual([expected, expected]);

@@ -8,6 +8,7 @@ import { platform } from '../../../../src/platform/platform.js';
 import { StoreStates } from '../../../../src/web/server/resources/store-states.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { ADA, sharedErasure } from '../../../support/sharing/shared-erasure.js';
+import { eraseAsAdvised } from '../../../support/stores/erase-as-advised.js';
 
 const contentOf = ({ blocks, values }: BlockMedium): string =>
   [...blocks.values(), ...values.values()].map((bytes) => new TextDecoder('latin1').decode(bytes)).join();
@@ -43,7 +44,7 @@ it('finds out that an erasure was committed when the answer is lost', async () =
     await run();
     throw new MemoirError('OutcomeUnknown', 'no answer');
   });
-  expect((await store.erase(ROW)).offset).toBe(2);
+  expect((await eraseAsAdvised(store, ROW)).offset).toBe(2);
   expect([ADA.test(contentOf(medium)), store.head]).toEqual([false, 2]);
   await store.close();
 });
@@ -54,9 +55,9 @@ it('leaves the log as it was if the database refuses the erasure, and goes on', 
     calls++ > 0 ? run() : Promise.reject(new MemoirError('LogRefused', 'full')),
   );
   const before = contentOf(medium);
-  await expect(store.erase(ROW)).rejects.toMatchObject({ code: 'LogRefused' });
+  await expect(eraseAsAdvised(store, ROW)).rejects.toMatchObject({ code: 'LogRefused' });
   expect([contentOf(medium), store.now().people.size]).toEqual([before, 1]);
-  expect((await store.erase(ROW)).offset).toBe(2);
+  expect((await eraseAsAdvised(store, ROW)).offset).toBe(2);
   await store.close();
 });
 
@@ -66,7 +67,7 @@ it('erases from memory, too, if the answer comes after the caller has stopped wa
     await platform.wait(100);
     return found;
   }, 20);
-  await expect(store.erase(ROW)).rejects.toMatchObject({ code: 'OutcomeUnknown' });
+  await expect(eraseAsAdvised(store, ROW)).rejects.toMatchObject({ code: 'OutcomeUnknown' });
   await store.sync();
   await store.saveSnapshot();
   expect([ADA.test(contentOf(medium)), store.now().people.size, store.head]).toEqual([false, 0, 2]);
@@ -105,7 +106,7 @@ it('goes on in a process whose memory drops batches while it reads the erased lo
   const pin = StoreStates.of(reader as never).pin(0);
   for (const id of ['ada-id', ...'bcdefgh']) await writer.transact((tx) => tx.people.insert({ id, email: id }));
   await reader.waitFor(8);
-  await writer.erase(ROW);
+  await eraseAsAdvised(writer, ROW);
   await reader.waitFor(9);
   expect([errors, reader.now().people.size]).toEqual([[], 7]);
 });
@@ -115,7 +116,7 @@ it('erases a row whose old texts together are larger than a block', async () => 
   await using store = await openStore({ tables, log: erasableLog(medium), retain: 'all' });
   for (let version = 0; version < 6; version++)
     await store.transact((tx) => tx.people.put({ id: 'ada-id', email: `ada@example${version} `.repeat(5000) }));
-  expect((await store.erase(ROW)).offset).toBe(7);
+  expect((await eraseAsAdvised(store, ROW)).offset).toBe(7);
   expect(ADA.test(contentOf(medium))).toBe(false);
 });
 
@@ -134,8 +135,8 @@ it('says what to do if an erasure changes more than fits into a block', async ()
   const mail = { to: 'ada@example.org', text: '.'.repeat(200_000) };
   for (let i = 0; i < 3; i++) await store.transact((tx) => tx.emit('Wrote', mail, { stream: 'mail' }));
   const message = expect.stringContaining('truncate the streams');
-  await expect(store.erase(ROW)).rejects.toMatchObject({ code: 'BatchTooLarge', message });
+  await expect(eraseAsAdvised(store, ROW)).rejects.toMatchObject({ code: 'BatchTooLarge', message });
   await store.transact((tx) => tx.stream('mail').truncate(3));
-  await store.erase(ROW);
+  await eraseAsAdvised(store, ROW);
   expect(contentOf(medium).includes('ada@example')).toBe(false);
 });

@@ -26,6 +26,7 @@ import {
   type TaskStore,
 } from '../../../support/stores/standby-tasks.js';
 import { readNamedUpTo } from '../../../support/stores/named-reader.js';
+import { eraseAsAdvised } from '../../../support/stores/erase-as-advised.js';
 
 interface Situation {
   readonly old?: object;
@@ -70,7 +71,7 @@ const moveHours = upgrade({
     for (const { id, hours } of old.tasks.scan()) tx.work.insert({ id, hours });
   },
 });
-const erase = (old: TaskStore) => old.erase({ table: 'tasks', key: TASKS - 1 }, { allowIncomplete: true });
+const erase = (old: TaskStore) => eraseAsAdvised(old, { table: 'tasks', key: TASKS - 1 });
 const compacting = { ...release, retain: { batches: 12 }, keep: { batches: 12 } };
 const windowed = { ...release, keep: { batches: 25 }, retain: { batches: 25 } };
 const named = { ...release, environment: 'test' };

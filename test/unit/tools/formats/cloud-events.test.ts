@@ -5,6 +5,7 @@ import { describe, expect, it } from 'vitest';
 
 import { toCloudEvents, type FormatInput } from '../../../../src/entries/formats.js';
 import { createStore, date, event as defineEvent, table } from '../../../../src/entries/index.js';
+import { eraseAsAdvised } from '../../../support/stores/erase-as-advised.js';
 
 const lineage = 'log-1';
 const idsOf = (batch: FormatInput) => toCloudEvents(batch, { lineage }).map(({ id }) => id);
@@ -82,7 +83,7 @@ describe('the id of an event', () => {
     const store = shop();
     const ids = idsOf(store.batch(1));
     expect(idsOf(await firstValueFrom(store.changes({ from: 1, events: ['Paid'] })))).toEqual(ids.slice(1));
-    await store.erase({ table: 'people', key: 'ada@example.org' }, { allowIncomplete: true });
+    await eraseAsAdvised(store, { table: 'people', key: 'ada@example.org' });
     expect(JSON.stringify(toCloudEvents(store.batch(1), { lineage }))).not.toContain('ada@');
     expect(idsOf(store.batch(1))).toEqual(ids);
   });

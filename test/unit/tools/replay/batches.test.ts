@@ -6,9 +6,7 @@ import { replay } from '../../../../src/entries/replay.js';
 import { command, commands, events, recordedShop, tables } from '../../../support/servers/recorded-shop.js';
 import { doubling, replayed, withDeposits } from '../../../support/servers/replayed-shop.js';
 import { erasableEvents, erasableShop } from '../../../support/stores/erasable-shop.js';
-import { allowWarnings } from '../../../support/assertions/warnings.js';
-
-allowWarnings('ErasureIncomplete');
+import { eraseAsAdvised } from '../../../support/stores/erase-as-advised.js';
 
 describe('replayed batches that are not commands', () => {
   it('are merged by field, and win a conflict unless `resolve` decides otherwise', async () => {
@@ -138,7 +136,7 @@ describe('replayed batches that are not commands', () => {
       for (const [id, until] of Object.entries({ expired: 1000, other: 1000, live: 2000 }))
         tx.locks.insert({ id, owner: `owner ${id.length}`, until });
     });
-    await store.erase({ table: 'locks', key }, { fields: { owner: 'nobody' } });
+    await eraseAsAdvised(store, { table: 'locks', key }, { fields: { owner: 'nobody' } });
     using onto = await store.fork({ at: 0 });
     expect(await replay(store, { onto, commands } as never)).toMatchObject({ differences: [], rows: [] });
     expect([store.now().locks.size, onto.now().locks.size]).toEqual([3, 3]);
@@ -166,7 +164,7 @@ describe('replayed batches that are not commands', () => {
     await send('add', { id: 'a', amount: 1 });
     await send('order', 'Lovelace');
     await send('pay', 1);
-    await store.erase({ table: 'orders', key: 1 }, options);
+    await eraseAsAdvised(store, { table: 'orders', key: 1 }, options);
     const { report, onto } = await replayed(store);
     expect(report).toMatchObject({ differences: [], rows: [] });
     expect(JSON.stringify([report, [3, 4, 5].map((offset) => onto.batch(offset))])).not.toContain('Lovelace');

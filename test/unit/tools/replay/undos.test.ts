@@ -5,9 +5,6 @@ import { replay } from '../../../../src/entries/replay.js';
 import { command, commands, recordedShop } from '../../../support/servers/recorded-shop.js';
 import { doubling, replayed, withDeposits } from '../../../support/servers/replayed-shop.js';
 import { erasableShop } from '../../../support/stores/erasable-shop.js';
-import { allowWarnings } from '../../../support/assertions/warnings.js';
-
-allowWarnings('ErasureIncomplete');
 
 const UNDOABLE = { allow: true, canUndo: () => true } as const;
 

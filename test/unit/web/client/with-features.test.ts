@@ -19,9 +19,6 @@ import {
 import { queryOn, type Query } from '../../../../src/entries/query.js';
 import { serve, sessionTables } from '../../../../src/entries/server.js';
 import { watch } from '../../../support/servers/synced-desk.js';
-import { allowWarnings } from '../../../support/assertions/warnings.js';
-
-allowWarnings('ErasureIncomplete');
 
 /** A client that may see all rows of its tables. */
 function clientOf<S extends Tables, C extends Record<string, object>>(store: object, tables: S, commands: C) {

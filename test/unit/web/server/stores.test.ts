@@ -29,6 +29,7 @@ import {
 } from '../../../support/servers/served-bank.js';
 import { LaggingConnection } from '../../../support/sharing/lagging-connection.js';
 import { allowWarnings } from '../../../support/assertions/warnings.js';
+import { eraseAsAdvised } from '../../../support/stores/erase-as-advised.js';
 
 allowWarnings('QuotaNearlyReached', 'QuotaReached');
 
@@ -216,7 +217,7 @@ describe('erasure', () => {
       for (const user of ['ada', 'user-grace'])
         for (const request of requests) await post(request, { authorization: `Bearer ${user}` });
       await store.saveSnapshot();
-      expect((await store.erase({ table: 'people', key: 'user-grace' })).remaining).toEqual([]);
+      expect((await eraseAsAdvised(store, { table: 'people', key: 'user-grace' })).kept).toEqual([]);
     }
     const files = readdirSync(dir).map((name) => readFileSync(join(dir, name), 'latin1'));
     expect(files.filter((text) => /grace|1906\.25/.test(text))).toEqual([]);

@@ -4,16 +4,14 @@ import * as z from 'zod';
 import { event, table } from '../../../../../src/entries/index.js';
 import type { Row, Store } from '../../../../model/harness/store-types.js';
 import { dataIn, emit, put, releaseFolder, rowsOf, rowsWith, text } from '../../../../support/stores/releases.js';
-import { allowWarnings } from '../../../../support/assertions/warnings.js';
 import { openAsRollbacks } from '../../../../support/stores/omissions.js';
+import { eraseAsAdvised } from '../../../../support/stores/erase-as-advised.js';
 
 openAsRollbacks();
-allowWarnings('ErasureIncomplete');
-
 /** Shows that a release without `users` belongs to the same program. */
 const events = { Noted: event(z.object({}), { personal: [] }) };
 const users = (fields: z.ZodRawShape, options?: object) => ({ tables: { users: rowsWith(fields, options) }, events });
-const erase = (options?: object) => (store: Store) => store.erase({ table: 'users', key: 'u1' }, options);
+const erase = (options?: object) => (store: Store) => eraseAsAdvised(store, { table: 'users', key: 'u1' }, options);
 /** Writes a text into `meta`, which an erasure searches. */
 const note = (said: string) => (store: Store) =>
   store.transact(() => undefined, { evenEmpty: true, meta: { note: said } });
@@ -38,7 +36,7 @@ describe.each([false, true])('an erasure after a drop, with snapshots: %s', (sna
         await run({ tables: { [`t${mail.slice(-1)}`]: rowsWith() }, events, drop: ['users'] });
       }
       const receipt = await run(release, put('users', { id: 'u1' }), erase(options));
-      expect(receipt).toMatchObject({ batches: expect.arrayContaining([1, 2, 4, 5]) as unknown, remaining: [] });
+      expect(receipt).toMatchObject({ batches: expect.arrayContaining([1, 2, 4, 5]) as unknown, kept: [] });
       expect(bytes()).not.toContain('SECRET');
       expect(bytes()).toContain('OTHER');
       expect(await run(release, notesAt(2, 5))).toEqual([by, by]);
@@ -83,7 +81,7 @@ describe.each([false, true])('an erasure after a drop, with snapshots: %s', (sna
     await run(users({ mail: z.string(), home }), put('users', row));
     await run({ ...users({}), drop: ['users.mail', 'users.home'] });
     const last = users({ post: z.email().optional(), mail: z.email().optional(), home: z.any().optional() });
-    await run(last, erase({ fields: { mail: undefined, home: undefined }, texts: [] }));
+    await run(last, erase({ fields: { mail: undefined, home: undefined } }));
     expect(bytes()).not.toContain('SECRET');
     expect(await run(last, (store) => store.batch(1).changes[0]!.after)).toEqual({ id: 'u1' });
     expect(await run(users({}), rowsOf('users'))).toEqual([{ id: 'u1' }]);

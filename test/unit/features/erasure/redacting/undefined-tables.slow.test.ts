@@ -6,13 +6,14 @@ import { emit, put, releaseFolder, rowsOf, rowsWith, text } from '../../../../su
 import type { Store } from '../../../../model/harness/store-types.js';
 import { allowWarnings } from '../../../../support/assertions/warnings.js';
 import { openAsRollbacks } from '../../../../support/stores/omissions.js';
+import { eraseAsAdvised } from '../../../../support/stores/erase-as-advised.js';
 
 openAsRollbacks();
-allowWarnings('ErasureIncomplete', 'EffectMissing');
+allowWarnings('EffectMissing');
 
 const users = table(z.object({ id: z.string(), mail: z.string() }), { primaryKey: 'id' });
 const ada = put('users', { id: 'u1', mail: 'SECRET@example.org' });
-const erase = (store: Store) => store.erase({ table: 'users', key: 'u1' });
+const erase = (store: Store) => eraseAsAdvised(store, { table: 'users', key: 'u1' });
 const save = (store: Store) => store.saveSnapshot();
 
 describe.each([false, true])('an erasure, with snapshots: %s', (snapshots) => {
@@ -93,7 +94,7 @@ describe.each([false, true])('an erasure, with snapshots: %s', (snapshots) => {
       const { run, bytes } = releaseFolder(snapshots);
       await run(newer, ada);
       await expect(run(older, erase)).rejects.toThrow(/cards.*projection logins. Nothing was erased/);
-      const dryRun = (store: Store) => store.erase({ table: 'users', key: 'u1' }, { dryRun: true });
+      const dryRun = (store: Store) => eraseAsAdvised(store, { table: 'users', key: 'u1' }, { dryRun: true });
       await expect(run(older, dryRun)).rejects.toMatchObject({ table: 'cards' });
       await run(newer, erase);
       expect(bytes()).not.toContain('SECRET');
@@ -103,7 +104,7 @@ describe.each([false, true])('an erasure, with snapshots: %s', (snapshots) => {
       const { run, bytes } = releaseFolder(snapshots);
       await run(older, ada, put('users', { id: 'u2', mail: 'bob@example.org' }));
       await run(newer);
-      expect(await run({ ...older, drop: ['cards'] }, erase)).toMatchObject({ remaining: [] });
+      expect(await run({ ...older, drop: ['cards'] }, erase)).toMatchObject({ isFound: true });
       expect(bytes()).not.toContain('SECRET');
       expect(await run(newer, rowsOf('cards'))).toEqual([{ login: 'bob' }]);
     });
@@ -112,7 +113,7 @@ describe.each([false, true])('an erasure, with snapshots: %s', (snapshots) => {
       const source = createStore(newer);
       source.transact((tx) => tx.users.insert({ id: 'u1', mail: 'SECRET@example.org' }));
       const store = createStore({ ...older, snapshot: await readSnapshot(await source.snapshot().toBytes()) });
-      await expect(store.erase({ table: 'users', key: 'u1' })).rejects.toMatchObject({ table: 'cards' });
+      await expect(eraseAsAdvised(store, { table: 'users', key: 'u1' })).rejects.toMatchObject({ table: 'cards' });
     });
   });
 
@@ -121,7 +122,7 @@ describe.each([false, true])('an erasure, with snapshots: %s', (snapshots) => {
     const notes = put('notes', { id: 'n1', text: 'to SECRET@example.org' }, { id: 'n2', text: 'OTHER' });
     await run({ tables: { users, notes: rowsWith({ text }) } }, ada, notes);
     const receipt = await run<{ notReached: string[] }>({ tables: { users } }, (store) =>
-      store.erase({ table: 'users', key: 'u1' }, { dryRun: true }),
+      eraseAsAdvised(store, { table: 'users', key: 'u1' }, { dryRun: true }),
     );
     expect(receipt.notReached).toContain('the table notes, which is not defined here');
     expect(await run({ tables: { users }, drop: ['notes'] }, erase)).toMatchObject({ notReached: receipt.notReached });

@@ -6,6 +6,7 @@ import * as z from 'zod';
 import { event, openStore, table } from '../../../../../src/entries/index.js';
 import { fileLog } from '../../../../../src/storage/file/file-log.js';
 import { testFolder } from '../../../../support/folders/temporary-folders.js';
+import { eraseAsAdvised } from '../../../../support/stores/erase-as-advised.js';
 
 it('lets other work run while it erases from the batches of one block', async () => {
   const Id = z.object({ id: z.string() });
@@ -34,7 +35,7 @@ it('lets other work run while it erases from the batches of one block', async ()
   const timer = setInterval(() => (calls = 0), 1);
   onTestFinished(() => clearInterval(timer));
   isErasing = true;
-  await store.erase({ table: 'users', key: 'ada' }, { allowIncomplete: true });
+  await eraseAsAdvised(store, { table: 'users', key: 'ada' });
   expect(callsMax).toBeGreaterThan(0);
   expect(callsMax).toBeLessThan(100);
 });

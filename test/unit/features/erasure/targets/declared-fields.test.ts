@@ -1,9 +1,7 @@
 import * as t from 'io-ts';
 import { createStore, date, effects, event, table } from 'memoir';
 import { describe, expect, it } from 'vitest';
-import { allowWarnings } from '../../../../support/assertions/warnings.js';
-
-allowWarnings('ErasureIncomplete');
+import { eraseAsAdvised, eraseKeeping } from '../../../../support/stores/erase-as-advised.js';
 
 const patients = table(t.strict({ no: t.Int, name: t.string, weight: t.number }), { primaryKey: 'no' });
 const doctors = table(t.strict({ id: t.string }), { primaryKey: 'id' });
@@ -43,36 +41,35 @@ function create() {
 }
 
 describe('fields that are declared as personal', () => {
-  it('are erased exactly, numbers and dates too, and texts elsewhere in the event are only listed', async () => {
+  it('are erased exactly, numbers and dates too, and texts elsewhere in the event can be kept', async () => {
     const { store, data } = create();
-    const { unsure } = await store.erase(patient);
+    const { kept } = await eraseKeeping(store, patient);
     expect(data(2)).toStrictEqual({ patient: 1, doctor: 'house', kg: 0, born: new Date(0), note: 'likes Rose' });
     expect(data(3)).toEqual(weighed(2));
-    const doubt = { place: 'event', event: 'Weighed', reason: 'undeclared', isReplaced: false };
-    expect(unsure).toEqual([2, 3].map((offset) => ({ offset, ...doubt })));
+    expect(kept).toContainEqual(expect.objectContaining({ place: 'event:Weighed.note', offsets: [2, 3] }));
   });
 
-  it('are erased in `meta`, whose other properties are searched', async () => {
+  it('are erased in `meta`, whose other properties need `eraseIn`', async () => {
     const { store } = create();
     store.transact(() => undefined, { evenEmpty: true, meta: { patient: { not: 'a key' }, age: 1 } });
-    await store.erase(patient);
+    await eraseAsAdvised(store, patient);
     expect(store.batch(2).meta).toStrictEqual({ patient: 1, age: 0, why: 'erased' });
-    expect(store.batch(3).meta).toStrictEqual({ patient: 2, ip: '::1', age: 36, why: 'erased' });
+    expect(store.batch(3).meta).toStrictEqual({ patient: 2, ip: '::1', age: 36, why: 'Rose' });
     expect(store.batch(4).meta['age']).toBe(1);
   });
 
   it('are erased when their source field is, and a string key is erased when its row is', async () => {
     const { store, data } = create();
-    await store.erase(patient, { fields: { weight: 1 } });
+    await eraseAsAdvised(store, patient, { fields: { weight: 1 } });
     expect(data(2)).toEqual({ ...weighed(1), kg: 0 });
-    await store.erase({ table: 'doctors', key: 'house' });
+    await eraseAsAdvised(store, { table: 'doctors', key: 'house' });
     expect(data(3)).toEqual({ ...weighed(2), doctor: 'erased' });
   });
 
-  it('do not prevent `texts` from being replaced everywhere', async () => {
+  it('stay if they are another row's, even if they match `texts`', async () => {
     const { store, data } = create();
-    await store.erase(patient, { texts: ['rose'] });
-    expect(data(3)).toMatchObject({ name: 'erased', note: 'likes erased' });
+    await eraseAsAdvised(store, patient, { texts: ['rose'] });
+    expect(data(3)).toMatchObject({ name: 'Rose' });
   });
 
   it('can belong to the row that a function names, also in pending deliveries', async () => {
@@ -92,7 +89,7 @@ describe('fields that are declared as personal', () => {
     const store = createStore({ tables, events: { Paid }, effects: [bank], onError: () => undefined });
     store.transact((tx) => [{ stream: '1' }, { stream: '2' }, {}].map((to) => tx.emit('Paid', { cents: 4711 }, to)));
     await store.effects.idle();
-    await store.erase(patient);
+    await eraseAsAdvised(store, patient);
     expect(store.batch(1).events.map(({ data }) => data.cents)).toEqual([0, 4711, 4711]);
     expect(JSON.stringify(store.effects.parked()).match(/"cents":\d+/g)).toEqual([
       '"cents":0',
@@ -127,7 +124,7 @@ describe('a declaration of personal fields', () => {
   ] as const)('lets an erasure fail with %s, which changes nothing: %j', async (code, personal) => {
     const store = createStore({ tables, events: { Weighed: event(Data, { personal }) } });
     store.transact((tx) => tx.emit('Weighed', weighed(1)));
-    await expect(store.erase(patient)).rejects.toMatchObject({ code });
+    await expect(eraseAsAdvised(store, patient)).rejects.toMatchObject({ code });
     expect([store.head, store.batch(1).events[0]!.data]).toEqual([1, weighed(1)]);
   });
 });
@@ -143,9 +140,9 @@ it('events stored with streamsAsState are erased too, even after their batches h
     tx.patients.insert({ no: 1, name: 'Rose', weight: 1 });
     tx.emit('Noted', { text: 'Rose' }, { stream: 'ward' });
   });
-  await store.erase(patient, { texts: ['Rose'] });
+  await eraseAsAdvised(store, patient, { texts: ['Rose'] });
   expect([...store.stream('ward').read()]).toMatchObject([
-    { id: undefined, data: { kg: 0, note: 'likes erased' } },
+    { id: expect.stringMatching(/^erased:/), data: { kg: 0, note: 'erased' } },
     { data: { text: 'erased' } },
   ]);
   expect(store.stream('of Rose').head).toBe(0);

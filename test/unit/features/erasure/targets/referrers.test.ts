@@ -1,9 +1,7 @@
 import * as t from 'io-ts';
 import { createStore, table, type Table } from 'memoir';
 import { describe, expect, it } from 'vitest';
-import { allowWarnings } from '../../../../support/assertions/warnings.js';
-
-allowWarnings('ErasureIncomplete');
+import { eraseAsAdvised, refusedPlaces } from '../../../../support/stores/erase-as-advised.js';
 
 const users = table(t.strict({ id: t.Int }), { primaryKey: 'id' });
 const referring = (to: () => Table, onDelete: 'cascade' | 'setNull' | 'restrict') =>
@@ -41,7 +39,7 @@ describe('rows that have referred to an erased one', () => {
       ['orders', 1],
       ['users', 1],
     );
-    expect((await store.erase(user)).remaining).toEqual([]);
+    expect((await store.erase(user)).kept).toEqual([]);
     for (let offset = 2; offset <= store.head; offset++) expect(store.batch(offset).changes).toEqual([]);
   });
 
@@ -54,29 +52,26 @@ describe('rows that have referred to an erased one', () => {
       ['orders', 1],
       ['orders', 1, 2],
     );
-    await store.erase(user);
+    await eraseAsAdvised(store, user);
     expect(targets('orders', 1)).toEqual([2, 2, undefined, undefined, undefined, 2]);
     expect(store.asOf(3).lines.get(1)).toEqual({ id: 1, to: 1 });
   });
 
   it('get null only in the versions that refer to it', async () => {
     const { store, targets } = create(['notes', 1, 2], ['notes', 1, 1], ['notes', 2, 1], ['notes', 2, 2]);
-    await store.erase(user);
+    await eraseAsAdvised(store, user);
     expect(targets('notes', 1)).toEqual([2, null, null, null]);
     expect(targets('notes', 2)).toEqual([undefined, undefined, null, 2]);
   });
 
-  it('are listed if they stay', async () => {
+  it('must be named if they stay', async () => {
     const { store } = create(['invoices', 1, 1], ['invoices', 1], ['orders', 1, 1], ['orders', 1, 2]);
-    expect((await store.erase(user)).remaining).toEqual([
-      { table: 'invoices', key: 1 },
-      { table: 'orders', key: 1 },
-    ]);
+    expect(await refusedPlaces(store.erase(user))).toEqual({ invoices: 'keep', orders: 'keep' });
   });
 
   it('are erased if they are inserted and deleted while the erasure is prepared', async () => {
     const { store } = create();
-    const erasing = store.erase(user);
+    const erasing = eraseAsAdvised(store, user);
     for (let turns = 0; turns < 4; turns++) await Promise.resolve();
     store.transact((tx) => tx.orders.insert({ id: 1, to: 1 }));
     store.transact((tx) => tx.orders.delete(1));
@@ -91,7 +86,7 @@ describe('rows that have referred to an erased one', () => {
       for (let id = 0; id < 1200; id++) tx.replies.insert({ id, to: id === 0 ? null : id - 1 });
     });
     store.transact((tx) => tx.replies.delete(1));
-    await store.erase({ table: 'replies', key: 1 });
+    await eraseAsAdvised(store, { table: 'replies', key: 1 });
     expect(store.asOf(1).replies.size).toBe(1);
   });
 });

@@ -4,15 +4,13 @@ import * as z from 'zod';
 import { event, projection } from '../../../../../src/entries/index.js';
 import type { Row, Store } from '../../../../model/harness/store-types.js';
 import { dataIn, emit, put, releaseFolder, rowsWith, text } from '../../../../support/stores/releases.js';
-import { allowWarnings } from '../../../../support/assertions/warnings.js';
 import { openAsRollbacks } from '../../../../support/stores/omissions.js';
+import { eraseKeeping } from '../../../../support/stores/erase-as-advised.js';
 
 openAsRollbacks();
-allowWarnings('ErasureIncomplete');
-
 const tables = { users: rowsWith({ mail: text }) };
 const user = put('users', { id: 'u1', mail: 'SECRET' });
-const erase = (store: Store) => store.erase({ table: 'users', key: 'u1' });
+const erase = (store: Store) => eraseKeeping(store, { table: 'users', key: 'u1' }, { eraseIn: ['all:undefined'] });
 const save = (store: Store) => store.saveSnapshot();
 
 describe.each([
@@ -32,7 +30,7 @@ describe.each([
     const data = { who: 'u1', kg: 5, mail: 'to SECRET', items: [{ label: 'SECRET', to: 'SECRET' }] };
     await run(older, user, emit('Sent', data));
     const receipt = await run(release({ items: z.array(z.object({ label: text })) }), erase);
-    expect(receipt).toMatchObject({ unsure: [{ offset: 2, reason: 'undeclared' }] });
+    expect(receipt).toMatchObject({ kept: [{ place: 'event:Sent.items' }] });
     expect(await run(older, dataIn('s'))).toEqual([
       { who: 'erased', kg: 0, mail: 'to erased', items: [{ label: 'SECRET', to: 'erased' }] },
     ]);
@@ -40,9 +38,9 @@ describe.each([
 
   it('loses old texts in fields that a migration step leaves out', async () => {
     const { run, bytes } = releaseFolder(snapshots);
-    await run(release({ mail: text }), user, emit('Sent', { who: 'u2', kg: 5, mail: 'SECRET' }));
+    await run(release({ mail: text }), user, emit('Sent', { who: 'u1', kg: 0, mail: 'SECRET' }));
     const newer = release({}, { migrate: { 2: ({ who, kg }: Row) => ({ who, kg }) } });
-    expect(await run(newer, erase, save, dataIn('s'))).toEqual([{ who: 'u2', kg: 5 }]);
+    expect(await run(newer, erase, save, dataIn('s'))).toEqual([{ who: 'erased', kg: 0 }]);
     expect(bytes()).not.toContain('SECRET');
   });
 
@@ -56,8 +54,10 @@ describe.each([
       tables: { seen: rowsWith() },
       on: { Sent: (tx) => void tx.seen.put({ id: 'any' }) },
     });
-    const receipt = await run({ tables, streamsAsState, events, projections: [seen] }, erase);
-    expect(receipt).toMatchObject({ refolded: [], unsure: [] });
+    const receipt = await run({ tables, streamsAsState, events, projections: [seen] }, (store) =>
+      store.erase({ table: 'users', key: 'u1' }, { eraseIn: ['all:undefined'], texts: ['SECRET'] }),
+    );
+    expect(receipt).toMatchObject({ refolded: [], kept: [] });
     expect(bytes()).not.toContain('SECRET');
   });
 });

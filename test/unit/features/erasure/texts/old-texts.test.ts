@@ -1,9 +1,7 @@
 import * as t from 'io-ts';
 import { createStore, effects, event, projection, table } from 'memoir';
 import { describe, expect, it } from 'vitest';
-import { allowWarnings } from '../../../../support/assertions/warnings.js';
-
-allowWarnings('ErasureIncomplete');
+import { eraseAsAdvised, refusedPlaces } from '../../../../support/stores/erase-as-advised.js';
 
 const Person = t.strict({ id: t.string, name: t.string, home: t.strict({ city: t.string }), tags: t.array(t.string) });
 const people = table(Person, { primaryKey: 'id' });
@@ -13,6 +11,7 @@ const tables = { people, orders };
 const ada = { name: 'Ada B. "A." Lovelace', home: { city: 'Berlin' }, tags: ['premium', '2026'] };
 const bob = { name: 'Bob', home: { city: 'Berlin' }, tags: ['new', 'premium'] };
 
+const IN_META = { eraseIn: ['all:meta'], keep: ['all:meta'] };
 const EMPTY = { evenEmpty: true };
 
 function create(ids: readonly [string, string]) {
@@ -37,7 +36,7 @@ describe('the texts that an erasure searches for', () => {
     const store = create(['1017', '1018']);
     const data = { order: '1017', text: 'Bob has paid 1017 EUR' };
     store.transact((tx) => tx.orders.insert({ id: '1017' }), { meta: data });
-    await store.erase({ table: 'people', key: '1017' });
+    await store.erase({ table: 'people', key: '1017' }, { eraseIn: ['all:meta'], keep: ['all:meta'] });
     expect(store.batch(2).meta).toEqual(data);
   });
 
@@ -45,12 +44,12 @@ describe('the texts that an erasure searches for', () => {
     const store = create(['p1', 'p2']);
     const inUrl = encodeURIComponent(ada.name);
     const text = `${inUrl} ${inUrl.replaceAll('%20', '+')} ${JSON.stringify({ name: ada.name })}`;
-    store.transact(() => undefined, { ...EMPTY, meta: { text } });
-    await store.erase({ table: 'people', key: 'p1' });
+    store.transact(() => undefined, { ...EMPTY, meta: { text, by: 'p1' } });
+    await store.erase({ table: 'people', key: 'p1' }, { eraseIn: ['all:meta'] });
     expect(store.batch(2).meta['text']).toBe('erased erased {"name":"erased"}');
   });
 
-  it('are replaced in the keys of a map, but not in field names', async () => {
+  it('are found in the keys of a map, but not in field names', async () => {
     const Voted = event(t.strict({ votes: t.record(t.string, t.Int), total: t.Int }), { personal: [] });
     const votes = table(t.strict({ id: t.Int, by: t.record(t.string, t.Int) }), { primaryKey: 'id' });
     const counted = projection({
@@ -64,7 +63,9 @@ describe('the texts that an erasure searches for', () => {
     const store = createStore({ tables, events: { Voted }, projections: [counted] });
     store.transact((tx) => tx.people.insert({ id: 'p1', ...ada, name: 'total' }));
     store.transact((tx) => tx.emit('Voted', { votes: { p1: 1, bob: 2 }, total: 3 }));
-    await store.erase({ table: 'people', key: 'p1' }, { texts: ['p1', 'total'] });
+    const row = { table: 'people', key: 'p1' } as const;
+    expect(await refusedPlaces(store.erase(row))).toEqual({ 'event:Voted.votes': 'eraseIn' });
+    await store.erase(row, { eraseIn: [{ place: 'event:Voted.votes', value: { erased: 1, bob: 2 } }] });
     expect(store.batch(2).events[0]?.data).toEqual({ votes: { erased: 1, bob: 2 }, total: 3 });
     expect(store.now().votes.get(2)?.by).toEqual({ erased: 1, bob: 2 });
     store.check();
@@ -90,9 +91,9 @@ it('a pending delivery is not lost if its key contains an erased text', async ()
   const store = createStore({ tables, events: { Paid }, effects: [provider], onError: () => undefined });
   store.transact((tx) => tx.people.insert({ id: 'p1', ...ada }));
   store.transact((tx) => tx.emit('Paid', { order: 'o1', text: 'by p1' }), { id: 'payment of p1' });
-  await store.erase({ table: 'people', key: 'p1' });
+  await eraseAsAdvised(store, { table: 'people', key: 'p1' });
   const keys = store.effects.due().map(({ key }) => key);
-  expect(keys).toEqual([expect.stringMatching(/^provider:\d+:1:payment of erased$/)]);
+  expect(keys).toEqual([expect.stringMatching(/^provider:\d+:1:erased:[\w-]+$/)]);
   isDown = false;
   await store.effects.idle();
   expect(handled).toEqual([{ order: 'o1', text: 'by erased' }]);
@@ -109,43 +110,35 @@ describe('a text that other rows have in common with the erased one', () => {
     store.transact((tx) => tx.places.insert({ id: 'p2', city: other, code: '' }));
     store.transact((tx) => tx.places.delete('p2'));
     for (const text of texts) store.transact(() => undefined, { ...EMPTY, meta: { text } });
-    const { unsure } = await store.erase({ table: 'places', key: 'p1' }, options);
+    const { kept } = await store.erase({ table: 'places', key: 'p1' }, { ...IN_META, ...options });
     return {
       texts: texts.map((_, i) => store.batch(i + 4).meta['text']),
-      unsure: unsure.map(({ offset, reason, isReplaced }) => [offset - 4, reason, isReplaced]),
+      kept: kept.flatMap(({ offsets }) => offsets),
     };
   }
 
-  it('is kept, and listed as unsure, where it is part of a longer value of another row', async () => {
-    expect(await eraseYork('New York', ['YORK', 'NEW YORK, not York', 'New%20York'])).toEqual({
-      texts: ['erased', 'NEW YORK, not erased', 'New%20York'],
-      unsure: [
-        [1, 'spared', false],
-        [2, 'spared', false],
-      ],
+  it('does not count where it is part of a longer value of another row', async () => {
+    expect(await eraseYork('New York', ['YORK', 'p1: NEW YORK, not York', 'New%20York'])).toEqual({
+      texts: ['YORK', 'erased: NEW YORK, not erased', 'New%20York'],
+      kept: [4],
     });
   });
 
-  it('is replaced only in data with the erased key if another row had the same text, or it is short', async () => {
+  it('counts only in data with the erased key if another row had the same text, or it is short', async () => {
     expect(await eraseYork('York', ['York', 'p1 in York', 'YO', 'p1 in YO'])).toEqual({
       texts: ['York', 'erased in erased', 'YO', 'erased in erased'],
-      unsure: [
-        [0, 'shared', false],
-        [1, 'shared', true],
-        [2, 'short', false],
-        [3, 'short', true],
-      ],
+      kept: [],
     });
   });
 
-  it('is replaced case-sensitively if another row had it in a different letter case', async () => {
-    expect((await eraseYork('YORK', ['York', 'YORK'])).texts).toEqual(['erased', 'YORK']);
+  it('counts case-sensitively if another row had it in a different letter case', async () => {
+    expect((await eraseYork('YORK', ['York', 'YORK'])).kept).toEqual([4]);
   });
 
-  it('is replaced everywhere if it is among `texts`', async () => {
-    expect(await eraseYork('New York', ['New york'], { texts: ['York'] })).toEqual({
-      texts: ['New erased'],
-      unsure: [],
+  it('identifies the person if it is among `texts`, but a single word only as a whole value', async () => {
+    expect(await eraseYork('Hull', ['York', 'To York'], { texts: ['York'] })).toEqual({
+      texts: ['erased', 'To York'],
+      kept: [5],
     });
   });
 
@@ -154,7 +147,7 @@ describe('a text that other rows have in common with the erased one', () => {
     const store = createStore({ tables: { users } });
     store.transact((tx) => [1, 2].map((no) => tx.users.insert({ firm: 'acme', no, name: 'Bob' })));
     store.transact(() => undefined, { ...EMPTY, meta: { text: 'Bob of acme' } });
-    await store.erase({ table: 'users', key: ['acme', 1] });
+    await eraseAsAdvised(store, { table: 'users', key: ['acme', 1] });
     expect(store.batch(2).meta['text']).toBe('Bob of acme');
   });
 });

@@ -15,6 +15,7 @@ import {
 import { fileLog } from '../../../../../src/entries/log-file.js';
 import { testFolder } from '../../../../support/folders/temporary-folders.js';
 import { fastDisk } from '../../../../support/logs/fast-disk.js';
+import { eraseAsAdvised } from '../../../../support/stores/erase-as-advised.js';
 
 const tables = { people: table(t.strict({ id: t.string, email: t.string }), { primaryKey: 'id' }) };
 const Mailed = event(t.strict({ to: t.string }), {
@@ -52,7 +53,7 @@ it('an erasure covers streamsAsState events whose batches are deleted, in the st
   const replica = openReplica({ ...options, lineage: store.lineage });
   store.changes({ erasures: 'replicate' }).subscribe((batch) => replica.apply(batch));
   await fill(store);
-  await store.erase(row);
+  await eraseAsAdvised(store, row, { texts: [ADA] });
   for (const one of [store, replica.store]) {
     expect([...one.stream('all').read()]).toMatchObject(ERASED);
     expect([one.stream(`inbox ${ADA}`).head, one.stream(`inbox ${BOB}`).head]).toEqual([0, 1]);
@@ -75,7 +76,7 @@ it('an erasure removes the values from files that were written with an older ver
   const Next = event(t.strict({ ...Weighed.type.props, unit: t.string }), { personal, migrate });
   const open = () => openStore({ ...options, events: { Mailed, Weighed: Next }, log: log() });
   const store = await open();
-  await store.erase(row);
+  await eraseAsAdvised(store, row, { texts: [ADA] });
   expect([...store.stream('all').read()]).toMatchObject(ERASED);
   await store.close();
   for (const file of readdirSync(dir))

@@ -19,6 +19,7 @@ import { account, events, tables } from '../../../../support/state-machines/payi
 import { errorOf, rejectionOf } from '../../../../support/assertions/thrown-errors.js';
 import { allowWarnings } from '../../../../support/assertions/warnings.js';
 import { openAsRollbacks } from '../../../../support/stores/omissions.js';
+import { eraseAsAdvised } from '../../../../support/stores/erase-as-advised.js';
 
 openAsRollbacks();
 allowWarnings('CallOutsideTransaction', 'QuotaNearlyReached', 'QuotaReached');
@@ -270,7 +271,7 @@ describe('with a log', () => {
       retain: 'all',
     });
     await store.transact((tx) => void tx.emit('Paid', { cents: 1, note: '' }, { stream: 'ada' }));
-    await store.erase({ table: 'accounts', key: 'ada' }, { allowIncomplete: true, texts: ['ada'] });
+    await eraseAsAdvised(store, { table: 'accounts', key: 'ada' }, { texts: ['ada'] });
     await store.transact((tx) => void tx.emit('Paid', { cents: 1, note: '' }, { stream: 'bob' }));
     expect([store.stream('ada').head, errors]).toEqual([0, []]);
   });

@@ -19,6 +19,7 @@ import {
   salesProjections,
   totalAt,
 } from '../../../../support/projections/sales.js';
+import { eraseAsAdvised } from '../../../../support/stores/erase-as-advised.js';
 
 /** A folder with sales of 1 and 20 cents. `open` replaces some of the definitions that have written it. */
 async function written(first = {}) {
@@ -89,7 +90,7 @@ describe('a recomputed past', () => {
     });
     await using store = await open({ projections, onError: () => undefined });
     expect(await amountsAt(store, [1])).toEqual([2]);
-    expect((await store.erase(ADA, HER_ADDRESS)).searched).toContain('totals');
+    expect((await eraseAsAdvised(store, ADA, HER_ADDRESS)).searched).toContain('totals');
     await expect(totalAt(store, 1)).rejects.toMatchObject(NOT_RECOMPUTABLE);
     await expect(amountsAt(store, [1])).rejects.toThrow(/an erasure has searched.*'recorded'/);
     await expect(readAt(store, 1, (db) => db.totals.size, { projections })).rejects.toMatchObject(NOT_RECOMPUTABLE);

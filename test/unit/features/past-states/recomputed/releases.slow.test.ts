@@ -8,6 +8,7 @@ import {
   type LedgerStore,
   type Release,
 } from '../../../../support/projections/ledger.js';
+import { eraseAsAdvised } from '../../../../support/stores/erase-as-advised.js';
 
 const recorded = (version: number): Release => ({ version, projectionPast: 'recorded' });
 const balancesAt = (store: Pick<LedgerStore, 'head'>, offset: number) =>
@@ -67,7 +68,7 @@ describe('a recomputed past', () => {
     const texts = async (one: LedgerStore) =>
       JSON.stringify(await Promise.all([20, 40, 64, 66].map((at) => balancesAt(one, at))));
     for (const one of [store, reader]) expect(await texts(one)).toContain('memo of a1');
-    await store.erase({ table: 'accounts', key: 'a1' }, { texts: [] });
+    await eraseAsAdvised(store, { table: 'accounts', key: 'a1' });
     await reader.waitFor(store.head);
     for (const one of [store, reader]) expect(await texts(one)).not.toContain('memo of a1');
     expect(await texts(reader)).toContain('memo of a2');

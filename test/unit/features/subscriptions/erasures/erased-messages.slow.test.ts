@@ -16,6 +16,7 @@ import { BlockMedium } from '../../../../support/logs/memory-block-store.js';
 import { testCluster } from '../../../../support/state-machines/nodes.js';
 import { TestTarget } from '../../../../support/stores/handled-messages.js';
 import { messagesOf, subscribe } from '../../../../support/stores/subscribers.js';
+import { eraseAsAdvised } from '../../../../support/stores/erase-as-advised.js';
 
 const User = z.object({ id: z.string(), email: z.string() });
 const tables = { users: table(User, { primaryKey: 'id' }), notes: table(User, { primaryKey: 'id' }) };
@@ -68,9 +69,9 @@ describe.each([
     const target = new TestTarget(messagesOf(store, BROKER), 'down', { retry: { firstMs: 200, maxMs: 200 } });
     const offsets = [await join('ada'), await join('bob'), await join('ada')];
     await expect.poll(() => store.stats().subscriptions?.[0]?.lastError?.message).toContain('ada@');
-    const receipt = await store.erase(ADA);
+    const receipt = await eraseAsAdvised(store, ADA);
     const calls = target.calls.length;
-    expect([receipt.isComplete, named(receipt)]).toEqual([true, []]);
+    expect([receipt.isFound, named(receipt)]).toEqual([true, []]);
     expect(JSON.stringify(store.stats())).not.toContain('ada@');
     await target.isCalled();
     target.resume();
@@ -94,7 +95,7 @@ describe.each([
       ['bob', {}, 'delete bob'],
     ] as const) {
       await expect.poll(() => store.stats().subscribers.map(({ lag }) => lag)).toEqual([0, 0]);
-      expected.push(`${(await store.erase({ ...ADA, key }, options)).offset}: ${change}`);
+      expected.push(`${(await eraseAsAdvised(store, { ...ADA, key }, options)).offset}: ${change}`);
     }
     for (const target of [copy, plain]) {
       const calls = target.calls.length;
@@ -121,7 +122,7 @@ it.each([
       saved = message.position;
       if (JSON.stringify(message).includes('ada@')) throw new Error('the answer was lost');
     },
-    { retry: { firstMs: 1 }, onError: () => (erasing = store.erase(ADA)) },
+    { retry: { firstMs: 1 }, onError: () => (erasing = eraseAsAdvised(store, ADA)) },
   );
   messagesOf(store, { ...COPY, after: () => saved })
     .pipe(copy)
@@ -141,7 +142,7 @@ it('keeps the selection that `where` has made of the original rows', async () =>
   const target = await lagging(opened, { where: ({ after }: AnyChange) => String(after!['email']).includes('@') });
   const first = await join('bob');
   const { offset: second } = await store.transact((tx) => tx.users.put({ id: 'ada', email: 'none' }));
-  const { offset } = await store.erase(ADA, FIELDS);
+  const { offset } = await eraseAsAdvised(store, ADA, FIELDS);
   target.resume();
   await target.gets(`${first}: insert bob`, `${second}: delete ada`, `${offset}: `);
   expect(target.handled.at(-2)!.changes[0]!.before).toEqual({ id: 'ada', email: 'erased' });
@@ -164,7 +165,7 @@ it('delivers a row of a projection whose history the erasure removes, but which 
   target.resume('down');
   await join('ada');
   await join('bob');
-  await store.erase(ADA);
+  await eraseAsAdvised(store, ADA);
   target.resume();
   await expect.poll(() => store.stats().consumers?.[0]?.lag).toBe(0);
   expect([...target.rows.values()]).toEqual([{ id: 'all', length: 15 }]);
@@ -188,7 +189,7 @@ describe('a waiting chunk of a load', () => {
 
   it('is dropped if its table is erased from', async () => {
     const { store, target } = await loading();
-    await store.erase(ADA);
+    await eraseAsAdvised(store, ADA);
     const calls = target.calls.length;
     target.resume();
     await target.gets('reset users', 'rows bob', 'loaded users');
@@ -197,7 +198,7 @@ describe('a waiting chunk of a load', () => {
 
   it('is kept if another table is', async () => {
     const { store, target } = await loading();
-    await store.erase({ table: 'notes', key: 'note' });
+    await eraseAsAdvised(store, { table: 'notes', key: 'note' });
     target.resume();
     await target.gets('rows ada,bob', 'loaded users');
   });
@@ -212,8 +213,8 @@ it('names the subscriptions that it cannot reach in the receipt', async () => {
   const done = subscribe(store, { ...BROKER, name: 'done' });
   await Promise.all([running.isCalled(0), ...[holding, unnamed, done].map((one) => one.gets(`${offset}: Joined`))]);
   for (const dryRun of [true, false]) {
-    const receipt = await store.erase(ADA, { dryRun });
-    expect([receipt.isComplete, named(receipt).toSorted()]).toEqual([true, ['holding', 'own', 'running']]);
+    const receipt = await eraseAsAdvised(store, ADA, { dryRun });
+    expect([receipt.isFound, named(receipt).toSorted()]).toEqual([true, ['holding', 'own', 'running']]);
   }
   for (const one of [running, holding, unnamed]) one.resume();
 });
@@ -224,9 +225,9 @@ it('names a call that outlasts its subscriber, until it ends', async () => {
   const target = new TestTarget(messagesOf(store, BROKER), 'hanging');
   await target.isCalled(0);
   target.unsubscribe();
-  expect(named(await store.erase(ADA, { dryRun: true }))).toEqual(['broker']);
+  expect(named(await eraseAsAdvised(store, ADA, { dryRun: true }))).toEqual(['broker']);
   target.resume();
-  expect(named(await store.erase(ADA))).toEqual([]);
+  expect(named(await eraseAsAdvised(store, ADA))).toEqual([]);
 });
 
 it('applies the erasure of another process', async () => {
@@ -236,7 +237,7 @@ it('applies the erasure of another process', async () => {
   const expected = [`${await opened.join('bob')}: insert bob`];
   expected.push(`${(await opened.store.transact((tx) => tx.users.put({ id: 'ada', email: 'ada@new' }))).offset}: `);
   expected.push(`${await opened.remove('ada')}: delete ada`);
-  await opened.store.waitFor((await (await open(log)).store.erase(ADA)).offset);
+  await opened.store.waitFor((await eraseAsAdvised((await open(log)).store, ADA)).offset);
   const calls = target.calls.length;
   target.resume();
   await target.gets(...expected, 'reset users', 'rows bob', 'loaded users');
@@ -252,7 +253,7 @@ it('applies the erasure of a tenant', async () => {
       const { offset } = await store.transact((tx) => tx.emit('Joined', tx.users.put(userOf('ada'))));
       const target = new TestTarget(messagesOf(store, BROKER), 'down');
       await target.isCalled(0);
-      await store.erase(ADA);
+      await eraseAsAdvised(store, ADA);
       target.resume();
       await target.gets(`${offset}: Joined`);
       expect(JSON.stringify(target.handled)).not.toContain('ada@');
@@ -276,7 +277,7 @@ it('applies an erasure in a cluster, on the leader and on a follower', async () 
   ];
   for (const id of ['bob', 'ada', 'eve']) await leader.run('join', userOf(id));
   await Promise.all(targets.map((target) => target.isCalled(0)));
-  expect(named(await leader.erase(ADA as unknown as { table: 'jobs'; key: string }))).toEqual(['running']);
+  expect(named(await eraseAsAdvised(leader, ADA as unknown as { table: 'jobs'; key: string }))).toEqual(['running']);
   for (const target of targets) target.resume();
   await leader.run('join', userOf('zoe'));
   for (const { handled } of targets)

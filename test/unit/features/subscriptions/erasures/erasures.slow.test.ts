@@ -22,6 +22,7 @@ import { SETUP, internalsOf } from '../../../../../src/store/internals.js';
 import { testFolder } from '../../../../support/folders/temporary-folders.js';
 import { BlockMedium } from '../../../../support/logs/memory-block-store.js';
 import { describeMessage, subscribe } from '../../../../support/stores/subscribers.js';
+import { eraseAsAdvised } from '../../../../support/stores/erase-as-advised.js';
 
 const tables = { users: table(t.strict({ id: t.string, email: t.string }), { primaryKey: 'id' }) };
 const ADA = { table: 'users', key: 'u1' } as const;
@@ -72,11 +73,11 @@ describe.each(LOGS)('an erasure in a subscription on %s', (_, createLog) => {
     const log = createLog();
     const { store } = await open(log, { mode: 'production' });
     const copy = await loaded(store);
-    await copy.gets(`${(await store.erase(ADA, FIELDS)).offset}: update u1`);
+    await copy.gets(`${(await eraseAsAdvised(store, ADA, FIELDS)).offset}: update u1`);
     expect(copy.messages.at(-1)!.changes).toEqual([
       { ...HIDDEN, kind: 'update', after: { id: 'u1', email: 'erased' } },
     ]);
-    await copy.gets(`${(await store.erase(ADA)).offset}: delete u1`);
+    await copy.gets(`${(await eraseAsAdvised(store, ADA)).offset}: delete u1`);
     expect(JSON.stringify(copy.messages.slice(3))).not.toContain(EMAIL);
     const { position } = copy.messages.at(-1)!;
     await store.close();
@@ -90,9 +91,9 @@ describe.each(LOGS)('an erasure in a subscription on %s', (_, createLog) => {
   it('judges `where` on the original rows', async () => {
     const { store } = await open(createLog());
     const copy = await loaded(store, { where: ({ after }: AnyChange) => String(after!['email']).includes('@') });
-    await copy.gets(`${(await store.erase(ADA, FIELDS)).offset}: delete u1`);
+    await copy.gets(`${(await eraseAsAdvised(store, ADA, FIELDS)).offset}: delete u1`);
     expect(copy.messages.at(-1)!.changes).toEqual([{ ...HIDDEN, kind: 'delete' }]);
-    await copy.gets(`${(await store.erase(ADA)).offset}: `);
+    await copy.gets(`${(await eraseAsAdvised(store, ADA)).offset}: `);
   });
 
   it('sends the deletion without `initial`', async () => {
@@ -102,8 +103,8 @@ describe.each(LOGS)('an erasure in a subscription on %s', (_, createLog) => {
     const all = subscribe(store, { name: 'all', from });
     const some = subscribe(store, { name: 'some', from, where });
     for (const reader of [all, some]) await reader.gets(`${from}: insert u3`);
-    await all.gets(`${(await store.erase({ ...ADA, key: 'u2' })).offset}: delete u2`);
-    const { offset } = await store.erase(ADA);
+    await all.gets(`${(await eraseAsAdvised(store, { ...ADA, key: 'u2' })).offset}: delete u2`);
+    const { offset } = await eraseAsAdvised(store, ADA);
     for (const reader of [all, some]) {
       await reader.gets(`${offset}: delete u1`);
       expect(JSON.stringify(reader.messages)).not.toContain(EMAIL);
@@ -117,7 +118,7 @@ describe.each(LOGS)('an erasure in a subscription on %s', (_, createLog) => {
   it('keeps the copy correct during other writes', async () => {
     const { store, put } = await open(createLog());
     const { copy } = await loaded(store);
-    const erasing = store.erase(ADA);
+    const erasing = eraseAsAdvised(store, ADA);
     for (let i = 0; store.now().users.has('u1'); i++)
       await Promise.all([put(`other${i % 5}`, `${i}`), new Promise((resolve) => setTimeout(resolve))]);
     await erasing;
@@ -137,9 +138,9 @@ describe.each(LOGS)('an erasure in a subscription on %s', (_, createLog) => {
     await put('u1', 'secret 1');
     const expected = [`${(await put('u2', 'secret 2')).offset}: update u2`];
     expected.push(`${(await store.transact((tx) => tx.users.delete('u3'))).offset}: delete u3`);
-    expected.push(`${(await store.erase(ADA)).offset}: delete u1`);
-    expected.push(`${(await store.erase({ ...ADA, key: 'u2' }, FIELDS)).offset}: update u2`);
-    await store.erase({ ...ADA, key: 'u3' });
+    expected.push(`${(await eraseAsAdvised(store, ADA)).offset}: delete u1`);
+    expected.push(`${(await eraseAsAdvised(store, { ...ADA, key: 'u2' }, FIELDS)).offset}: update u2`);
+    await eraseAsAdvised(store, { ...ADA, key: 'u3' });
     expected.push(`${(await put('u4')).offset}: insert u4`);
     const seen = [copy, plain].map(({ messages }) => messages.length);
     obstacle.mockRestore();
@@ -158,7 +159,7 @@ describe.each(LOGS)('an erasure in a subscription on %s', (_, createLog) => {
     copy.isHolding = true;
     await copy.gets(`${(await put('u3')).offset}: insert u3`);
     await store.transact((tx) => tx.users.delete('u1'));
-    await store.erase(ADA);
+    await eraseAsAdvised(store, ADA);
     copy.resume();
     await copy.gets(...loadOf('u2,u3'));
   });
@@ -168,8 +169,8 @@ describe.each(LOGS)('an erasure in a subscription on %s', (_, createLog) => {
     const copy = await loaded(store, { maxUnacked: 1 });
     copy.isHolding = true;
     await copy.gets(`${(await put('u3')).offset}: insert u3`);
-    await store.erase(ADA, FIELDS);
-    await store.erase(ADA);
+    await eraseAsAdvised(store, ADA, FIELDS);
+    await eraseAsAdvised(store, ADA);
     copy.resume();
     await copy.gets(...loadOf('u2,u3'));
   });
@@ -179,7 +180,7 @@ describe.each(LOGS)('an erasure in a subscription on %s', (_, createLog) => {
     const { store } = await open(log);
     const copy = await loaded(store);
     copy.isHolding = true;
-    await copy.gets(`${(await store.erase(ADA)).offset}: delete u1`);
+    await copy.gets(`${(await eraseAsAdvised(store, ADA)).offset}: delete u1`);
     copy.unsubscribe();
     await store.close();
     await subscribe((await open(log)).store, COPY).gets(...loadOf('u2'));
@@ -189,7 +190,7 @@ describe.each(LOGS)('an erasure in a subscription on %s', (_, createLog) => {
 it('reloads after the erasure of another process', async () => {
   const log = shared();
   const copy = await loaded((await open(log)).store);
-  await (await open(log)).store.erase(ADA);
+  await eraseAsAdvised((await open(log)).store, ADA);
   await copy.gets(...loadOf('u2'));
 });
 
@@ -209,7 +210,7 @@ it('hides the old row, and needs no load, in a background projection', async () 
   const copy = subscribe(contacts, { initial: true, tables: ['contacts'] });
   await copy.gets('reset contacts', 'rows u1,u2', 'loaded contacts');
   const next = contacts.follow().next();
-  const { offset } = await store.erase(ADA);
+  const { offset } = await eraseAsAdvised(store, ADA);
   await copy.gets(`${offset}: delete u1`);
   expect(JSON.stringify([await next, copy.messages.at(-1)])).not.toContain(EMAIL);
   contacts.changes({ from: { lineage: contacts.lineage, offset } }).subscribe();
@@ -228,7 +229,7 @@ describe.each(LOGS)('an erasure in a stream on %s', (_, createLog) => {
     store.changes({ erasures: 'handled' }).subscribe(add);
     store.changes({ where: ({ before }) => before?.email === EMAIL }).subscribe(add);
     const next = store.follow().next();
-    await store.erase(ADA, { ...options, meta: { actor: EMAIL } });
+    await eraseAsAdvised(store, ADA, { ...options, meta: { actor: EMAIL } });
     add((await next).value as AnyBatch);
     expect(batches.map(({ changes }) => changes)).toMatchObject(Array.from({ length: 4 }, () => [{ ...HIDDEN, kind }]));
     expect(JSON.stringify(batches)).not.toContain(EMAIL);
@@ -248,7 +249,7 @@ describe.each(LOGS)('an erasure in a stream on %s', (_, createLog) => {
 
   it('warns a reader that resumes across an erasure', async () => {
     const opened = await open(createLog());
-    resume(opened, (await opened.store.erase(ADA)).offset);
+    resume(opened, (await eraseAsAdvised(opened.store, ADA)).offset);
     await expect.poll(() => opened.warnings).toEqual(['ErasureMissed the stream copy']);
   });
 
@@ -285,7 +286,7 @@ it('gives the erased values to a replica of another copy of memoir', async () =>
   await replica.store.waitFor(1);
   const batches: AnyBatch[] = [];
   replica.store.changes().subscribe((batch) => batches.push(batch));
-  await replica.store.waitFor((await store.erase(ADA)).offset);
+  await replica.store.waitFor((await eraseAsAdvised(store, ADA)).offset);
   expect(batches).toMatchObject([{ changes: [HIDDEN] }]);
   expect(JSON.stringify([batches, replica.store.batch(1)])).not.toContain(EMAIL);
   store.close();

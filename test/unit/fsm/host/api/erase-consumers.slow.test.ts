@@ -14,6 +14,7 @@ import { readUntil } from '../../../../support/servers/served-node.js';
 import { atSwitch } from '../../../../support/state-machines/erasing-nodes.js';
 import { idsOf, Job, testCluster, v1, type TestNode } from '../../../../support/state-machines/nodes.js';
 import { whenWritten } from '../../../../support/state-machines/written-folder.js';
+import { eraseAsAdvised } from '../../../../support/stores/erase-as-advised.js';
 
 const PATIENT = { timeout: 20_000 };
 const EVENTS = { events: ['Added'] };
@@ -24,7 +25,7 @@ const add = commandOn(v1.tables, events)(Job, (tx, one) => void tx.emit('Added',
 const release = { ...v1, environment: 'test', events, commands: { add }, subscriptions: ['broker'] };
 
 const addJob = (node: TestNode, id: string) => node.run('add', { id, name: `${id}@example.org` });
-const erase = (node: TestNode, key: string) => node.erase({ table: 'jobs', key }, { allowIncomplete: true });
+const erase = (node: TestNode, key: string) => eraseAsAdvised(node, { table: 'jobs', key });
 const eraseName = (node: TestNode, key: string) => node.erase({ table: 'jobs', key }, { fields: { name: 'erased' } });
 const next = ({ store }: TestNode) => ({ lineage: store.lineage, offset: store.head + 1 });
 

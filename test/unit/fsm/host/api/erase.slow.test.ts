@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { retry } from 'rxjs';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 
 import { commandOn } from '../../../../../src/entries/commands.js';
@@ -12,10 +12,12 @@ import { effects, event, projection, readAt, schedule, table } from '../../../..
 import { fileLog } from '../../../../../src/entries/log-file.js';
 import { replay } from '../../../../../src/entries/replay.js';
 import { sessionTables } from '../../../../../src/entries/server.js';
+import { Leader } from '../../../../../src/fsm/host/leader/leader.js';
 import { filesWith } from '../../../../support/folders/folder-contents.js';
 import { atSwitch, onRequest } from '../../../../support/state-machines/erasing-nodes.js';
 import { hashesOf, idsOf, Job, testCluster, v1, v2, type TestNode } from '../../../../support/state-machines/nodes.js';
 import { rowsIn } from '../../../../support/state-machines/folder-machine.js';
+import { eraseAsAdvised, refusedPlaces } from '../../../../support/stores/erase-as-advised.js';
 
 const PATIENT = { timeout: 20_000 };
 const ADA = { table: 'jobs', key: 'ada' } as const;
@@ -72,7 +74,7 @@ it('erases from rows, events, records and projections of all nodes, and loses no
   });
   const receipt = await n1.erase(ADA, { ...NAME, meta: { actor: 'clerk' } }).finally(() => done.abort());
   await Promise.all(writers);
-  expect(receipt).toMatchObject({ isComplete: true, refolded: ['seen'], offset: n2.store.lastErasure });
+  expect(receipt).toMatchObject({ kept: [], refolded: ['seen'], offset: n2.store.lastErasure });
   expect(receipt.notReached.join()).toMatch(/backups.*LineageChanged/);
   expect(n2.store.batch(receipt.offset).meta).toMatchObject({ actor: 'clerk', erases: ADA });
   await n3.close();
@@ -195,7 +197,7 @@ it('continues an online build after the erasure, on every member', async () => {
   const all = await Promise.all(['n1', 'n2', 'n3'].map((id) => open(id, release)));
   const leader = () => all.find((node) => node.status().leader === node.consensus.id);
   await expect.poll(() => leader()?.status().rebuilds, PATIENT).toMatchObject([{ state: 'failed' }]);
-  await leader()!.erase(ADA, { ...NAME, allowIncomplete: true });
+  await eraseAsAdvised(leader()!, ADA, { ...NAME });
   isBroken = false;
   for (const node of all) {
     await expect.poll(() => node.status().rebuilds, PATIENT).toBeUndefined();
@@ -205,7 +207,7 @@ it('continues an online build after the erasure, on every member', async () => {
   expect(filesWith('ada@', root)).toEqual([]);
 });
 
-it('does not mistake an index or a term for personal data, and warns of an incomplete erasure', async () => {
+it('does not mistake an index or a term for personal data', async () => {
   const { open, errors } = testCluster({ hasFolders: true });
   const tables = { jobs: table(z.object({ id: z.int() }), { primaryKey: 'id' }) };
   const node = await open('n1', {
@@ -214,8 +216,20 @@ it('does not mistake an index or a term for personal data, and warns of an incom
   });
   await node.run('add', 1);
   const erase = () => node.erase({ table: 'jobs', key: 1 as never });
-  expect([await erase(), await erase()]).toMatchObject([{ isComplete: true }, { isFound: false }]);
-  expect(errors).toMatchObject([{ reason: 'ErasureIncomplete' }]);
+  expect([await erase(), await erase()]).toMatchObject([{ isFound: true }, { isFound: false }]);
+  expect(errors).toEqual([]);
+});
+
+it('is refused before it pauses writes', async () => {
+  const { n1, copies } = await started();
+  await n1.run('add', { id: 'ada@example.org', name: '' });
+  const { lineage } = n1.store;
+  const pause = vi.spyOn(Leader.prototype, 'runExclusive');
+  onTestFinished(() => pause.mockRestore());
+  expect(await refusedPlaces(n1.erase(ADA, NAME))).toMatchObject({ 'jobs.id': 'keep' });
+  expect([pause.mock.calls, copies(), n1.store.lineage]).toEqual([[], [], lineage]);
+  await n1.erase(ADA, { ...NAME, keep: ['jobs'] });
+  expect(pause).toHaveBeenCalled();
 });
 
 it('changes nothing in a dry run, on a follower, or for wrong arguments', async () => {
@@ -313,7 +327,7 @@ it('does not fold older events into a projection that skipBackfill has added', a
   });
   await node.waitForRelease();
   await node.run('add', job('ada'));
-  expect(await node.erase(ADA, NAME)).toMatchObject({ refolded: [], searched: ['seen'] });
+  expect(await eraseAsAdvised(node, ADA, NAME)).toMatchObject({ refolded: [], searched: ['seen'] });
   expect([rowsIn(node.store.now(), 'seen').length, filesWith('ada@', root)]).toEqual([1, []]);
 });
 

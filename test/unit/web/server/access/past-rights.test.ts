@@ -9,9 +9,7 @@ import { platform } from '../../../../../src/platform/platform.js';
 import { testFolder } from '../../../../support/folders/temporary-folders.js';
 import { authenticate } from '../../../../support/servers/served-bank.js';
 import { callerOf, deskStore, seen, servedDesk, ticket } from '../../../../support/servers/served-desk.js';
-import { allowWarnings } from '../../../../support/assertions/warnings.js';
-
-allowWarnings('ErasureIncomplete');
+import { eraseAsAdvised } from '../../../../support/stores/erase-as-advised.js';
 
 type Desk = ReturnType<typeof servedDesk>;
 
@@ -66,7 +64,7 @@ it('an erasure that sets a reference to null reveals nothing that the erased row
   const store = createStore({ tables: { tickets, notes } });
   store.transact((tx) => [tx.tickets.insert({ id: 1, isSecret: true }), tx.notes.insert({ id: 1, ticket: 1 })]);
   store.transact((tx) => tx.notes.delete(1));
-  await store.erase({ table: 'tickets', key: 1 });
+  await eraseAsAdvised(store, { table: 'tickets', key: 1 });
   store.transact((tx) => tx.notes.insert({ id: 2, ticket: null }));
   store.transact((tx) => tx.notes.delete(2));
   const handler = serve(store, {
@@ -109,7 +107,7 @@ describe('a row that hides other rows through a $hasNo rule', () => {
     const { store, pastOfNote } = lockedDesk('topics');
     store.transact((tx) => tx.topics.update(1, { slug: 'other' }));
     expect(await pastOfNote()).toEqual(NOTHING);
-    await store.erase({ table: 'topics', key: 1 }, { fields: { slug: 'erased' } });
+    await eraseAsAdvised(store, { table: 'topics', key: 1 }, { fields: { slug: 'erased' } });
     expect(await pastOfNote()).toEqual(NOTHING);
   });
 
@@ -124,7 +122,7 @@ describe('a row that hides other rows through a $hasNo rule', () => {
       tx.notes.insert({ id: 1, slug: 'secret' }),
     ]);
     await first.transact((tx) => tx.notes.delete(1));
-    await first.erase({ table: 'topics', key: 1 }, fields && { fields });
+    await eraseAsAdvised(first, { table: 'topics', key: 1 }, fields && { fields });
     await first.close();
     const [name, field] = renamed === 'table' ? ['subjects', 'owner'] : ['topics', 'keeper'];
     const aliases = renamed === 'table' ? { aliases: ['topics'] } : { fields: { keeper: { aliases: ['owner'] } } };
@@ -181,7 +179,7 @@ describe('a row that hides other rows through a $hasNo rule', () => {
   it('keeps their past hidden if its projection is refolded by the erasure of a field', async () => {
     const { store, pastOfNote } = lockedDesk('locks');
     store.transact((tx) => tx.topics.update(1, { slug: 'other' }));
-    await store.erase({ table: 'topics', key: 1 }, { fields: { owner: 'erased' } });
+    await eraseAsAdvised(store, { table: 'topics', key: 1 }, { fields: { owner: 'erased' } });
     expect(await pastOfNote()).toEqual(NOTHING);
   });
 });

@@ -21,7 +21,7 @@ import {
 } from '../../../../support/servers/served-bank.js';
 import { allowWarnings } from '../../../../support/assertions/warnings.js';
 
-allowWarnings('ErasureIncomplete', 'QuotaNearlyReached', 'QuotaReached');
+allowWarnings('QuotaNearlyReached', 'QuotaReached');
 
 const commands = { ...bankCommands, fill: command(t.number, (_tx, length) => 'x'.repeat(length), { allow: true }) };
 

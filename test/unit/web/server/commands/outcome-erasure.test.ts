@@ -7,9 +7,7 @@ import { sharedLog } from '../../../../../src/entries/log-shared.js';
 import { serve, sessionTables } from '../../../../../src/entries/server.js';
 import { BlockMedium } from '../../../../support/logs/memory-block-store.js';
 import { poster, queue } from '../../../../support/servers/served-bank.js';
-import { allowWarnings } from '../../../../support/assertions/warnings.js';
-
-allowWarnings('ErasureIncomplete');
+import { eraseAsAdvised } from '../../../../support/stores/erase-as-advised.js';
 
 const PHONE = '+4915512345';
 const ADA = { table: 'people', key: 'ada' } as const;
@@ -62,7 +60,7 @@ describe('the outcome of a command with erased fields', () => {
       await post(queue(2, [other], 1));
       expect(isStored()).toBe(true);
 
-      expect((await store.erase(ADA, options)).batches).toEqual([1, 2, 3, 4]);
+      expect((await eraseAsAdvised(store, ADA, options)).batches).toEqual([1, 2, 3, 4]);
       expect(isStored()).toBe(false);
       const outcome =
         name === 'refuse' ? { status: 'rejected', code: 'Abroad' } : { status: 'accepted', value: 'erased' };
@@ -77,7 +75,7 @@ describe('the outcome of a command with erased fields', () => {
     await using scene = await served();
     const request = { commands: [{ id: 'i1', name: 'echo', input }] };
     await scene.post(request);
-    await scene.store.erase(ADA);
+    await eraseAsAdvised(scene.store, ADA);
     expect(scene.store.now()['memoir.commandIds'].get(['7', 'i1'])?.digest).toBe(-1);
     expect((await scene.post(request)).body.outcomes).toMatchObject([{ value: 'erased', repeated: true }]);
   });
@@ -85,7 +83,7 @@ describe('the outcome of a command with erased fields', () => {
   it('stays if another field is erased', async () => {
     await using scene = await served();
     await scene.post({ id: 'i1', name: 'echo', input });
-    expect((await scene.store.erase(ADA, { fields: { age: 0 } })).batches).toEqual([1]);
+    expect((await eraseAsAdvised(scene.store, ADA, { fields: { age: 0 } })).batches).toEqual([1]);
   });
 
   it('is erased without affecting the outcome of a later command with the same id', async () => {
@@ -93,7 +91,7 @@ describe('the outcome of a command with erased fields', () => {
     await scene.post({ id: 'i1', name: 'echo', input });
     scene.time.now += 2 * 86_400_000;
     await scene.post({ id: 'i1', ...other });
-    await scene.store.erase(ADA);
+    await eraseAsAdvised(scene.store, ADA);
     expect(scene.isStored()).toBe(false);
     expect(scene.store.now()['memoir.commandIds'].get(['7', 'i1'])?.value).toBe('110');
   });
@@ -105,7 +103,7 @@ describe('the outcome of a command with erased fields', () => {
     const replica = openReplica({ tables, snapshot: await readSnapshot(await store.snapshot().toBytes()) });
     void replica.follow(store);
     await post(queue(2, [other], 1));
-    const { offset } = await store.erase(ADA);
+    const { offset } = await eraseAsAdvised(store, ADA);
     await replica.store.waitFor({ lineage: store.lineage, offset });
     expect(JSON.stringify([replica.store.batch(3), replica.store.batch(4)])).not.toContain(PHONE);
   });

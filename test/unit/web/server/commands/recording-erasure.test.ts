@@ -8,6 +8,7 @@ import { sharedLog } from '../../../../../src/entries/log-shared.js';
 import { serve, sessionTables } from '../../../../../src/entries/server.js';
 import { BlockMedium } from '../../../../support/logs/memory-block-store.js';
 import { poster } from '../../../../support/servers/served-bank.js';
+import { eraseAsAdvised } from '../../../../support/stores/erase-as-advised.js';
 
 const people = table(t.strict({ no: t.number, name: t.string, weight: t.number }), { primaryKey: 'no' });
 const tables = { people, ...sessionTables() };
@@ -51,7 +52,11 @@ async function afterErasure({ wire, user = { id: 'clerk' }, record = {}, later, 
   await first.close();
 
   await using eraser = await open(later);
-  await eraser.erase({ table: erased as 'people', key: 1 }, fields === undefined ? {} : { fields });
+  await eraseAsAdvised(
+    eraser,
+    { table: erased as 'people', key: 1 },
+    { texts: ['Lovelace'], ...(fields && { fields }) },
+  );
   await using reader = await open(later);
   const stored = [...medium.blocks.values(), ...medium.values.values()].map((bytes) => new TextDecoder().decode(bytes));
   expect(stored.join().includes('Lovelace')).toBe(fields !== undefined);
@@ -86,15 +91,14 @@ describe('an erasure', () => {
     expect(record.input).toEqual({ ...input, kg: 0 });
   });
 
-  it('searches the id, the user and an input that declares nothing', async () => {
-    const wire = { id: 'for-Lovelace', name: 'undeclared', input: ['Dear Lovelace'] };
+  it('erases the id, the user and an input that declares nothing, if `eraseIn` names them', async () => {
+    const wire = { id: 'for-Lovelace', name: 'undeclared', input: ['Lovelace'] };
     const record = await afterErasure({ wire, user: { id: 'clerk', boss: 'Lovelace' }, record: { user: ['boss'] } });
     expect(record).toMatchObject({
-      id: 'for-erased',
-      input: ['Dear erased'],
-      user: { boss: 'erased' },
+      id: expect.stringMatching(/^erased:/),
       incomplete: 'erased',
     });
+    expect([record.input, record.user]).toEqual([undefined, { id: 'clerk' }]);
   });
 
   it.each([

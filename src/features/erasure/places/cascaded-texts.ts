@@ -1,31 +1,38 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import type { AnyBatch, AnyChange } from '../../../log/batch.js';
+import { ERASED_TEXT } from '../../../log/erasure/erased-ids.js';
+import { withoutRecording } from '../../../log/batches/command-record.js';
+import { storedRecordOf } from '../../recorded-commands/stored-record.js';
 import type { ErasureParts } from '../erasure-parts.js';
-import { LISTED_MAX, type Findings, type Place } from '../findings.js';
+import { givenMeta } from '../redacting/data-redactor.js';
 import type { History } from '../storage/history.js';
 import { rowId, type RowPatch } from '../targets/erasure-plan.js';
 import { RowPatches } from '../targets/row-patches.js';
 import { byteSearch, rowSearch, type ByteSearch } from '../texts/byte-search.js';
 import { fixedTextsOf } from '../texts/fixed-texts.js';
 import { foldCase } from '../texts/letter-case.js';
-import { ERASED_TEXT, isLongEnough, textsIn } from '../texts/old-texts.js';
+import { isLongEnough, textsIn } from '../texts/old-texts.js';
 import { textFinder, type FindTexts } from '../texts/text-search.js';
+import type { FoundPlaces, Site } from './found-places.js';
+import { fieldsOf, IN_IDS, IN_META, IN_STREAMS, inCommand, nameOf, type Place } from './place-names.js';
+
+/** The most occurrences that are remembered of each text. */
+const SITES_MAX = 1000;
 
 interface CascadedText {
   /** The table of the first erased row that contained the text. */
   readonly table: string;
   /** The offset of the batch that wrote the text to that row; 0 if that batch is not retained. */
   readonly since: number;
-  /** Where the text remains. The rows are by `rowId`. */
-  readonly rows: Map<string, { readonly table: string; readonly key: unknown }>;
-  readonly places: Place[];
+  /** Where the text remains. */
+  readonly sites: Map<string, readonly [Place, Site]>;
   /** True if another row of `table` contains the text, or if a row of any table contained it earlier. */
   isForeign: boolean;
 }
 
 /**
- * Reports where strings from rows erased by `cascade` still occur. These strings are never replaced, because not all
- * are personal: an order has its customer's street, but also a product name.
+ * Finds where strings from rows erased by `cascade` still occur. Not all of them are personal: an order has its
+ * customer's street, but also a product name. So those that other rows had first are left out.
  */
 export class CascadedTexts {
   readonly #parts: ErasureParts;
@@ -60,30 +67,42 @@ export class CascadedTexts {
     }
   }
 
-  /**
-   * Records where the texts occur in `data`. Skips data that declare their personal fields: the rest is not personal.
-   */
-  searchData(data: unknown, place: Place, isDeclared: boolean): void {
-    if (isDeclared) return;
-    for (const { places } of this.#textsIn(data)) if (places.length < LISTED_MAX) places.push(place);
-  }
-
-  /** Records which texts occur in a row. @param since the offset of the batch that wrote the row; 0 if unknown */
-  searchRow(table: string, key: unknown, row: Row, since: number): void {
-    for (const text of this.#textsIn(row)) {
-      const id = rowId(table, key);
-      if (text.rows.has(id) || text.rows.size === LISTED_MAX) continue;
-      text.rows.set(id, { table, key });
-      text.isForeign ||= table === text.table || since < text.since;
+  /** Searches a redacted batch. Skips events and inputs that declare their personal fields: the rest is not personal. */
+  searchBatch({ offset, id, meta, events, changes }: AnyBatch): void {
+    if (this.#texts.size === 0) return;
+    this.#search(id, IN_IDS, { offset });
+    for (const { stream } of events) this.#search(stream, IN_STREAMS, { offset });
+    const record = storedRecordOf(meta);
+    this.#search(givenMeta(withoutRecording(meta)), IN_META, { offset });
+    if (record !== undefined && record.inputRules === undefined)
+      this.#search(record.input, inCommand(record.name), { offset });
+    for (const { table, key, before, after } of changes) {
+      this.searchRow(table, key, before, offset);
+      this.searchRow(table, key, after, offset, offset);
     }
   }
 
-  report(findings: Findings): void {
-    for (const { table, rows, places, isForeign } of this.#texts.values()) {
-      if (isForeign) continue;
-      for (const row of rows.values()) findings.addRemaining(row.table, row.key);
-      for (const place of places) findings.addDoubt({ ...place, reason: 'undeclared', isReplaced: false, table });
-    }
+  /** @param since the offset of the batch that wrote the row; 0 if unknown */
+  searchRow(table: string, key: unknown, row: Row | undefined, offset: number, since = 0): void {
+    const { engine, settings } = this.#parts;
+    if (row === undefined || this.#texts.size === 0 || settings.derivedTables.has(table)) return;
+    const site = { offset, row: rowId(table, key) };
+    for (const field of fieldsOf(engine.tables.get(table)?.definition.shape))
+      for (const text of this.#search(row[field], [table, field], site))
+        text.isForeign ||= table === text.table || since < text.since;
+  }
+
+  report(found: FoundPlaces): void {
+    for (const { sites, isForeign } of this.#texts.values())
+      if (!isForeign) for (const [place, site] of sites.values()) found.add(place, site, 'keep');
+  }
+
+  /** Returns the texts that are new at this site. */
+  #search(data: unknown, place: Place, site: Site): readonly CascadedText[] {
+    const id = `${nameOf(place)} ${site.row ?? site.offset}`;
+    const texts = this.#textsIn(data).filter(({ sites }) => !sites.has(id) && sites.size < SITES_MAX);
+    for (const { sites } of texts) sites.set(id, [place, site]);
+    return texts;
   }
 
   #add(table: string, row: Row, since: number): void {
@@ -94,13 +113,12 @@ export class CascadedTexts {
     for (const text of textsIn(values)) {
       const isCommon = text === ERASED_TEXT || !isLongEnough(text) || fixedTextsOf(shape).literals.has(text);
       if (isCommon || this.#texts.has(foldCase(text))) continue;
-      this.#texts.set(foldCase(text), { table, since, rows: new Map(), places: [], isForeign: false });
+      this.#texts.set(foldCase(text), { table, since, sites: new Map(), isForeign: false });
       this.#find = undefined;
     }
   }
 
   #textsIn(data: unknown): readonly CascadedText[] {
-    if (this.#texts.size === 0) return [];
     const find = (this.#find ??= textFinder([...this.#texts.keys()]));
     return [...textsIn(data)].flatMap((text) => find(foldCase(text)).map(({ found }) => this.#texts.get(found)!));
   }

@@ -1,0 +1,89 @@
+import type { Row } from '../../../codecs/definitions/index-definition.js';
+import { equalPlain } from '../../../codecs/values/equality.js';
+import { getOwn } from '../../../codecs/values/plain-data.js';
+import { withUnknownFields } from '../../../codecs/values/unknown-fields.js';
+import type { AnyBatch } from '../../../log/batch.js';
+import { getOrInsert } from '../../../platform/collections/maps.js';
+import { referencedKey } from '../../references/references.js';
+import type { ErasureParts } from '../erasure-parts.js';
+import type { StoredTable } from '../older-schemas/stored-names.js';
+import { rowId, type RowPatch } from '../targets/erasure-plan.js';
+import type { RowPatches } from '../targets/row-patches.js';
+import { fixedTextsOf } from '../texts/fixed-texts.js';
+import type { Link, PlaceEraser } from './place-eraser.js';
+import { fieldsOf, IN_UNDEFINED } from './place-names.js';
+
+/** Searches the fields of the program's tables, and finds the patches for those that `eraseIn` names. */
+export class TablePlaces {
+  readonly #parts: Pick<ErasureParts, 'settings' | 'engine'>;
+  readonly #places: PlaceEraser;
+  readonly #erased: RowPatches;
+  /** The fields that `eraseIn` names, by table. */
+  readonly named = new Map<string, readonly string[]>();
+  /** By `rowId`. Each applies to all versions of its row in which the field has the same value. */
+  readonly #patches = new Map<string, RowPatch[]>();
+
+  constructor(parts: Pick<ErasureParts, 'settings' | 'engine'>, places: PlaceEraser, erased: RowPatches) {
+    this.#parts = parts;
+    this.#places = places;
+    this.#erased = erased;
+    for (const [table, { definition }] of parts.engine.tables) {
+      const fields = fieldsOf(definition.shape).filter((field) => places.isNamed([table, field]));
+      if (fields.length > 0) this.named.set(table, fields);
+    }
+  }
+
+  get patches(): readonly RowPatch[] {
+    return [...this.#patches.values()].flat();
+  }
+
+  collectBatch({ offset, changes }: AnyBatch): void {
+    for (const { table, key, before, after } of changes) {
+      if (before !== undefined) this.collectRow(table, key, before, offset - 1);
+      if (after !== undefined) this.collectRow(table, key, after, offset);
+    }
+  }
+
+  collectRow(table: string, key: unknown, row: Row, offset: number): void {
+    const fields = this.named.get(table);
+    if (fields === undefined || this.#erased.isGone(table, key, offset)) return;
+    if (this.#linkOf(table, key, row, offset) !== 'own') return;
+    const { shape } = this.#parts.engine.tables.get(table)!.definition;
+    for (const field of fields) {
+      const value = getOwn(row, field);
+      if (!this.#places.losesField([table, field], value, fixedTextsOf(shape))) continue;
+      const replacement = this.#places.replacement([table, field], row, shape);
+      const patch = { table, key, fields: [replacement], where: [[field, value] as const] };
+      const known = getOrInsert(this.#patches, rowId(table, key), () => []);
+      if (!equalPlain(value, replacement[1]) && !known.some((one) => equalPlain(one, patch))) known.push(patch);
+    }
+  }
+
+  /** Records the fields in which a row still has erased values. @param given the row before the erasure */
+  search({ name, namesOf }: StoredTable, key: unknown, given: Row, left: Row, offset: number): void {
+    const definition = this.#parts.engine.tables.get(name)?.definition;
+    if (definition === undefined) return;
+    const { shape, primaryKey } = definition;
+    const fixed = fixedTextsOf(shape);
+    const row = withUnknownFields(left);
+    if (!this.#places.hasValue(row, 'own', fixed)) return;
+    const link = this.#linkOf(name, key, given, offset);
+    const site = { offset, row: rowId(name, key) };
+    for (const [stored, value] of Object.entries(row)) {
+      if (!this.#places.hasValue(value, link, fixed)) continue;
+      const field = fieldsOf(shape).find((one) => namesOf(one).includes(stored));
+      const isErasable = field !== undefined && link === 'own' && !primaryKey.includes(field);
+      const option = isErasable && !this.#places.isNamed([name, field]) ? 'eraseIn' : 'keep';
+      this.#places.found.add(field === undefined ? IN_UNDEFINED : [name, field], site, option);
+    }
+  }
+
+  /** A row is also the person's if it is the erased row, or refers to one. */
+  #linkOf(table: string, key: unknown, row: Row, offset: number): Link {
+    const isErased = (name: string, id: unknown): boolean =>
+      id !== undefined && this.#erased.at(name, id, offset).some(({ where }) => where === undefined);
+    const references = this.#parts.settings.references.from(table);
+    if (isErased(table, key) || references.some((one) => isErased(one.target, referencedKey(one, row)))) return 'own';
+    return this.#places.linkOf(row);
+  }
+}
