@@ -106,7 +106,7 @@ export interface RecordingOptions<U extends User = User> {
 export interface CommandRecordingOptions<I, U extends User = User> {
   /**
    * Declares which fields hold personal data, and whose, as for an event; `erase` then replaces exactly these fields.
-   * A function in `key` gets the input and the user. Default: `erase` searches the input for the erased strings.
+   * A function in `key` gets the input and the user. Default: `erase` must name the command as a place.
    *
    * A command's declaration is stored in each record, so it does not apply to earlier records. Those are only searched.
    * If a declared field is erased, the command's stored result becomes `'erased'`.

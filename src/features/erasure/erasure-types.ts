@@ -33,7 +33,7 @@ export interface EraseOptions<S extends Tables, N extends keyof S & string> {
    * | `all:ids`           | ids of transactions and commands, and keys of timers, become hashes                      |
    * | `all:streams`       | the name of a stream: its events stay in their batches, and its position falls to 0      |
    * | `all:results`       | stored results of commands, the person's sessions, and the errors of parked work         |
-   * | `all:undefined`     | the row's strings in fields and events that are no longer defined; rows of dropped tables |
+   * | `all:undefined`     | the row's strings in fields and events that are not defined; rows of dropped tables      |
    *
    * With `fields`, only data that have an erased value lose anything. `all:ids` also covers other people's transactions
    * and commands, since a hash prevents a repeat as the id did.

@@ -55,7 +55,11 @@ describe.each(Object.entries(DEPLOYMENTS))('%s', (name, deploy) => {
       await ask(`other${random.below(3)}`, random.bool(0.7));
       // The erasure also removes this deletion from the log, before a stopped copy has read it.
       if (random.bool(0.3)) await ask(key, false);
-      const { searched } = await deployment.erase(key, random.bool(0.5) ? { fields: { email: ERASED } } : {});
+      const { searched } = await deployment.erase(key, {
+        eraseIn: ['projection:contacts', 'command:ask', 'all:results'],
+        texts: [emailOf(key)],
+        ...(random.bool(0.5) && { fields: { email: ERASED } }),
+      });
       expect(searched).toEqual(['contacts']);
       wanted.delete(emailOf(key));
       await compare();

@@ -67,7 +67,7 @@ export class CascadedTexts {
     }
   }
 
-  /** Searches a redacted batch. Skips events and inputs that declare their personal fields: the rest is not personal. */
+  /** Searches a redacted batch. Skips events and inputs with a declaration, which covers what is personal. */
   searchBatch({ offset, id, meta, events, changes }: AnyBatch): void {
     if (this.#texts.size === 0) return;
     this.#search(id, IN_IDS, { offset });

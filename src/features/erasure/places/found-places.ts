@@ -81,6 +81,7 @@ export function refusalError(table: string, places: readonly ErasurePlace[]): Me
   const message =
     `nothing was erased, since values of this row of ${table} may remain in ${found.join(', ')}. Declare the ` +
     `personal fields there, or add these options: { ${advice.join(', ')} }. \`eraseIn\` changes only the person's ` +
-    "own data. What `keep` names stays, so check that it is other people's, or meant to stay";
+    "own data. What `keep` names stays, so check that it is other people's, or meant to stay. " +
+    "Data that hold one of the strings in `texts` count as the person's own";
   return new MemoirError('ErasureRefused', message, { table, places });
 }

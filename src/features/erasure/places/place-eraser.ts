@@ -15,7 +15,7 @@ import { TextReplacer } from '../texts/text-replacer.js';
 import { FoundPlaces, type Site } from './found-places.js';
 import { IN_IDS, IN_STREAMS, nameOf, type Place } from './place-names.js';
 
-/** Whether data are the person's. `maybe` means that they have its key, but as a number or a word that can be chance. */
+/** Whether data are the person's. `maybe` means that they have its key, but as a number or a word, maybe by chance. */
 export type Link = 'own' | 'maybe' | 'none';
 
 const ONE_WORD = /^\p{L}+$/u;

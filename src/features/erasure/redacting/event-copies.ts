@@ -8,7 +8,7 @@ import { changeInline } from '../older-schemas/inline-values.js';
 import type { StoredNames } from '../older-schemas/stored-names.js';
 import { commandOfTimer, type CommandData, type TimerRow } from '../../timers/timer-row.js';
 import { erasedCommandKey, erasedId, ERASED_TEXT, isErasedId } from '../../../log/erasure/erased-ids.js';
-import { IN_RESULTS, IN_UNDEFINED } from '../places/place-names.js';
+import { IN_IDS, IN_RESULTS, IN_UNDEFINED } from '../places/place-names.js';
 import { ERASED_DIGEST } from '../../sessions/outcomes.js';
 import type { RecordRedactor } from './record-redactor.js';
 
@@ -42,7 +42,7 @@ export function redactedCopy(
           // Deliveries of a stream stay in order, under its new name.
           stream: losesStream ? erasedId(stream!) : stream,
           ...(hasEvent && fieldsOfEvent(given, row as EventRow, redactor, origin)),
-          ...(role.owner === 'effects' && fieldsOfDelivery(row as DeliveryRow, redactor, origin)),
+          ...(role.owner === 'effects' && fieldsOfDelivery(row as DeliveryRow, row !== given, redactor, origin)),
           ...(role.owner === 'timers' && {
             timerKey: redactor.timerKeys.key((row as TimerRow).timerKey, origin, contentOf(given), contentOf(row)),
             // Detach the timer's event from an erased stream, like that stream's earlier events.
@@ -99,11 +99,12 @@ function contentOf(row: Row): unknown {
   return commandOfTimer(row as TimerRow) === undefined ? data : data['input'];
 }
 
-function fieldsOfDelivery({ key }: DeliveryRow, { places }: DataRedactor, origin: Origin): Row {
-  return {
-    // Redact only the batch id, the last part of `effect:time:place:id`.
-    key: key.replace(/(?<=^(?:[^:]*:){3}).*/s, (id) => places.id(id, origin)),
-  };
+/** Other people's deliveries keep their keys: with a new one, the receiver would not recognise a repeat. */
+function fieldsOfDelivery({ key }: DeliveryRow, isChanged: boolean, { places }: DataRedactor, origin: Origin): Row {
+  const redact = (id: string): string =>
+    !isErasedId(id) && places.erases(IN_IDS, id, isChanged ? 'own' : places.linkOf(id), origin) ? erasedId(id) : id;
+  // Redact only the batch id, the last part of `effect:time:place:id`.
+  return { key: key.replace(/(?<=^(?:[^:]*:){3}).*/s, redact) };
 }
 
 /** Redacts a command's outcome. A result is replaced entirely, since it often copies the row. */

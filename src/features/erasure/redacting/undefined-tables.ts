@@ -44,7 +44,9 @@ export class UndefinedTables {
       const rows = unknown.rowsOf(table)!;
       const [first] = rows;
       if (first === undefined) continue;
-      if (rows.some((row) => isEventCopy(table, row) && this.#copy(table, row) !== row)) throw copyError(table, first);
+      if (rows.some((row) => isEventCopy(table, row) && this.#copy(table, row, undefined, offset) !== row))
+        throw copyError(table, first);
+      for (const row of rows) this.#search(table, row, offset);
       this.#keep(table, first, offset);
     }
   }
@@ -55,15 +57,14 @@ export class UndefinedTables {
     const isCopy = isEventCopy(table, row);
     const copy = isCopy ? this.#copy(table, row, names, offset) : row;
     const whole = withUnknownFields(row);
-    const link = places.linkOf(whole);
     if (names.isDropped(table)) {
       if (copy !== row || this.projection !== undefined) return undefined;
-      if (!isCopy && places.erases(IN_UNDEFINED, whole, link, { offset })) return undefined;
+      if (!isCopy && places.erases(IN_UNDEFINED, whole, places.linkOf(whole), { offset })) return undefined;
     } else if (copy !== row) {
       if (this.#metadata.capture().unknown.has(table, key)) throw copyError(table, row);
       const { primaryKey } = systemTableOfRow(table, row)!;
       return primaryKey.every((field) => copy[field] === row[field]) ? copy : undefined;
-    } else if (!isCopy && places.hasValue(whole, link)) places.found.add(IN_UNDEFINED, { offset }, 'keep');
+    } else this.#search(table, row, offset);
     this.#keep(table, row, offset);
     return row;
   }
@@ -78,6 +79,13 @@ export class UndefinedTables {
     const entries = Object.entries(copy);
     const values = entries.flatMap(([id, value]) => (Object.hasOwn(row, id) ? [] : [{ path: [], id, value }]));
     return withUnknownValues(Object.fromEntries(entries.filter(([id]) => Object.hasOwn(row, id))), values);
+  }
+
+  #search(table: string, row: Row, offset: number): void {
+    const { places } = this.#redactor;
+    const whole = withUnknownFields(row);
+    if (!isEventCopy(table, row) && places.hasValue(whole, 'own') && places.hasValue(whole, places.linkOf(whole)))
+      places.found.add(IN_UNDEFINED, { offset }, 'keep');
   }
 
   #keep(table: string, row: Row, offset: number): void {

@@ -102,7 +102,7 @@ it('erasing data of older schemas leaves no erased value in files, and the same 
           const fields = [undefined, undefined, { [field]: `gone-${i}` }, { [field]: 'gone' }, ...others][n];
           const before = contentOf(store);
           try {
-            await eraseAsAdvised(store, { table: 'rows', key }, { ...(fields && { fields }) });
+            await eraseAsAdvised(store as never, { table: 'rows', key }, { ...(fields && { fields }) });
             if (fields !== undefined && !(field in fields)) continue;
             gone.push(...mails.get(key)!);
             mails.delete(key);

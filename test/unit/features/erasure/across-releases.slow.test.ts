@@ -169,7 +169,7 @@ describe.each([
         migrate: { 2: (data: { url: string }) => ({ host: new URL(data.url).host }) },
         ...impersonal,
       });
-      await expect(run(withTypes({ Linked }), erase({ texts: [url] }))).rejects.toThrow(
+      await expect(run(withTypes({ Linked }), erase({ texts: [url], eraseIn: ['all:undefined'] }))).rejects.toThrow(
         /a migration step fails.*Nothing was erased/,
       );
       await expect(run(withTypes({}), erase())).rejects.toMatchObject({ reason: 'ReleaseTooOld', event: 'Linked' });

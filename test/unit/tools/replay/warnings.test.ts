@@ -6,6 +6,7 @@ import { replay } from '../../../../src/entries/replay.js';
 import { command, commands, recordedShop } from '../../../support/servers/recorded-shop.js';
 import { doubling, replayed, withDeposits } from '../../../support/servers/replayed-shop.js';
 import { erasableShop } from '../../../support/stores/erasable-shop.js';
+import { eraseAsAdvised } from '../../../support/stores/erase-as-advised.js';
 
 const REFUSED = { code: 'Conflict', reason: 'ReplayWarning' };
 
@@ -17,7 +18,7 @@ describe('an erasure', () => {
     const { store, send } = erasableShop({ commands: { ...commands, count } });
     await send('order', 'tea');
     await send('count');
-    await store.erase({ table: 'orders', key: 1 });
+    await eraseAsAdvised(store, { table: 'orders', key: 1 });
     const { onto, report } = await replayed(store, { count });
     expect(report.warnings).toMatchObject([{ kind: 'erasure', offset: 2 }]);
     await expect(store.merge(onto)).rejects.toMatchObject(REFUSED);
@@ -30,7 +31,7 @@ describe('an erasure', () => {
     const { store, send } = erasableShop();
     await send('open', 'a');
     await send('order', 'tea');
-    await store.erase({ table: 'orders', key: 1 });
+    await eraseAsAdvised(store, { table: 'orders', key: 1 });
     await send('add', { id: 'a', amount: 1 });
     expect((await replayed(store, doubling)).report).toMatchObject({ verdict: 'different', warnings: [] });
   });

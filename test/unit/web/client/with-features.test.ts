@@ -19,6 +19,7 @@ import {
 import { queryOn, type Query } from '../../../../src/entries/query.js';
 import { serve, sessionTables } from '../../../../src/entries/server.js';
 import { watch } from '../../../support/servers/synced-desk.js';
+import { eraseAsAdvised } from '../../../support/stores/erase-as-advised.js';
 
 /** A client that may see all rows of its tables. */
 function clientOf<S extends Tables, C extends Record<string, object>>(store: object, tables: S, commands: C) {
@@ -138,7 +139,7 @@ it('follows commands with events, cascades, undo, erasure and expiry', async () 
   expect(names()).toEqual(['ada']);
   store.undo(store.head);
   await expect.poll(names).toEqual(['ada', 'ada']);
-  await store.erase({ table: 'carts', key: 2 }, { fields: { by: 'gone' } });
+  await eraseAsAdvised(store, { table: 'carts', key: 2 }, { fields: { by: 'gone' } });
   await expect.poll(names).toEqual(['ada', 'gone']);
   now += 5000;
   await client.run('open', 3);

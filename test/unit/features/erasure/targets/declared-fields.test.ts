@@ -66,7 +66,7 @@ describe('fields that are declared as personal', () => {
     expect(data(3)).toEqual({ ...weighed(2), doctor: 'erased' });
   });
 
-  it('stay if they are another row's, even if they match `texts`', async () => {
+  it('stay if they belong to another row, even if they match `texts`', async () => {
     const { store, data } = create();
     await eraseAsAdvised(store, patient, { texts: ['rose'] });
     expect(data(3)).toMatchObject({ name: 'Rose' });
