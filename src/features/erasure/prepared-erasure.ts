@@ -125,19 +125,28 @@ export class PreparedErasure {
 
   /** The names of the projections that cannot be folded again. */
   get searched(): readonly string[] {
-    const { parts, projections } = this.#attempt;
-    const followers = runningFollowers(parts).filter(({ canRefold }) => !canRefold);
-    return [...projections.searched, ...followers].map(({ name }) => name);
+    return [...this.#attempt.projections.searched.map(({ name }) => name), ...this.#unfoldedFollowers];
+  }
+
+  get #unfoldedFollowers(): readonly string[] {
+    return runningFollowers(this.#attempt.parts).flatMap(({ name, canRefold }) => (canRefold ? [] : name));
   }
 
   /** The places in which values would remain, as far as the redactor has seen. */
   places(): Record<'open' | 'kept', readonly ErasurePlace[]> {
-    const { request, history } = this.#attempt;
-    const { found } = this.redactor.places;
+    const { request, history, projections } = this.#attempt;
+    const { places } = this.redactor;
+    const { found } = places;
+    const site = { offset: history.head };
     this.#cascaded.report(found);
     for (const { table, key, offset } of this.#referrers.kept)
       found.addDoubt(table, { offset, row: rowId(table, key) });
-    for (const name of this.searched) found.addDoubt(inProjection(name), { offset: history.head });
+    for (const { name } of projections.searched) found.addDoubt(inProjection(name), site);
+    // The rows of a background projection are corrected only after the commit, so no search can confirm the result.
+    for (const place of this.#unfoldedFollowers.map(inProjection)) {
+      found.add(place, site, 'keep');
+      if (!places.isNamed(place)) found.add(place, site, 'eraseIn');
+    }
     return found.list(request);
   }
 

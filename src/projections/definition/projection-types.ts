@@ -57,8 +57,8 @@ export type ValueFolds<V, S extends Tables, E extends Events> = {
 export interface KeepRowsOption {
   /**
    * Set it if a change of the folds is meant only for new batches. The rows are then kept through a rebuild of a source
-   * and a change of the input, and no other store or past state recomputes them. An erasure only searches them for
-   * texts, and reports that. Neither the scrub, the plan nor `check()` compares them with a new fold.
+   * and a change of the input, and no other store or past state recomputes them. An erasure must name them in
+   * `eraseIn` or `keep`. Neither the scrub, the plan nor `check()` compares them with a new fold.
    * They are still rebuilt for a new `version` or option, and after a release without the projection has written.
    * Default: false.
    */

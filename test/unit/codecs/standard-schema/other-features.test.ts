@@ -209,7 +209,7 @@ describe('an erasure', () => {
     expect(await rejectionOf(eraseAsAdvised(store, row, { fields: { email: 'erased' } }))).toMatchObject({
       code: 'RowInvalid',
     });
-    await expect(async () => eraseAsAdvised(filled('erased'), row)).rejects.toThrow(/Mailed.*to/);
+    await expect(async () => eraseAsAdvised(filled('erased'), row)).rejects.toThrow('Mailed would not fit');
     await eraseAsAdvised(store, row, { fields: { email: 'erased@example.org' } });
     await eraseAsAdvised(store, row);
     expect(store.batch(2).events[0]?.data).toEqual({ user: 'erased', euros: 0, currency: 'EUR' });

@@ -21,7 +21,10 @@ import { eraseAsAdvised } from '../../../support/stores/erase-as-advised.js';
 
 allowWarnings('CheckSkipped');
 
-const people = table(t.strict({ id: t.string, email: t.string, age: t.Int }), { primaryKey: 'id' });
+const people = table(t.strict({ id: t.string, email: t.string, age: t.Int }), {
+  primaryKey: 'id',
+  indexes: { byEmail: { on: ['email'], unique: true } },
+});
 const ownerOf = ({ email }: { email: string }) => (email.includes('@') ? `p${email.split('@')[0]!.at(-1)}` : undefined);
 const Greeted = event(t.strict({ email: t.string }), {
   personal: { table: 'people', key: ownerOf, fields: { email: 'erased' } },
@@ -108,7 +111,11 @@ describe.each([avro, json])('a log in files with rows as $name', (codec) => {
     expect(await logOf({ codec }).verify()).toMatchObject({ isWhole: true, head: 42 });
     await using again = await open({ codec });
     expect(again.now().people.size).toBe(8);
-    expect(again.batch(6)).toMatchObject({ changes: [], id: undefined, meta: { actor: 'erased' } });
+    expect(again.batch(6)).toMatchObject({
+      changes: [],
+      id: expect.stringMatching(/^erased:/),
+      meta: { actor: 'erased' },
+    });
     const id = 'change to address-37@example.org';
     expect(await again.transact(() => undefined, { id })).toMatchObject({ repeated: true, offset: 38 });
     again.check();
@@ -330,7 +337,7 @@ describe('a log of which little is in memory', () => {
 
   it('has no conflict between an old erasure and a query of another table', async () => {
     await using store = await openStore({ ...definitions, retain: 'all', keep: { batches: 1 }, log: logOf() });
-    const put = (id: string, options = {}) => store.transact((tx) => tx.people.put({ id, email: '', age: 1 }), options);
+    const put = (id: string, options = {}) => store.transact((tx) => tx.people.put({ id, email: id, age: 1 }), options);
     await put('p1');
     await eraseAsAdvised(store, { table: 'people', key: 'p1' });
     for (const id of ['p2', 'p3', 'p4']) await put(id);

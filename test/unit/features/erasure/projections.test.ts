@@ -199,7 +199,7 @@ describe('a projection that follows a store', () => {
     fill(store as never);
     await follower.waitFor(store.head);
     store.compact(store.head);
-    expect((await eraseAsAdvised(store, p1, { ...YORK, eraseIn: ['projection:visits'] })).searched).toEqual(['visits']);
+    expect((await eraseAsAdvised(store, p1, YORK)).searched).toEqual(['visits']);
     await follower.waitFor(store.head);
     expect([...follower.now().visits.scan()]).toEqual([{ city: 'New York', n: 1 }]);
   });

@@ -2,6 +2,7 @@ import { projection, readSnapshot } from 'memoir';
 import { expect, it } from 'vitest';
 
 import { events, keyed, paymentStore, tables, totalsOf } from '../../../support/stores/payment-pipelines.js';
+import { eraseAsAdvised } from '../../../support/stores/erase-as-advised.js';
 
 const totals = totalsOf(keyed);
 const save = async (store: { snapshot(): { toBytes(): Promise<Uint8Array> } }) => ({
@@ -15,7 +16,7 @@ it('refuses a snapshot from before an erasure if the projection cannot be rebuil
   store.transact((tx) => tx.users.put({ id: 'u1', city: 'Lovelace' }));
   for (let i = 0; i < 50; i++) await Promise.all([piped.waitFor(pay('Lovelace', 1)), folded.waitFor(store.head)]);
   const old = { piped: await save(piped), folded: await save(folded) };
-  await store.erase({ table: 'users', key: 'u1' });
+  await eraseAsAdvised(store, { table: 'users', key: 'u1' }, { texts: ['Lovelace'] });
   await expect(store.project(totals, old.piped)).rejects.toMatchObject({ reason: 'HistoryErased' });
   await expect(store.project(folds, old.folded)).rejects.toMatchObject({ reason: 'HistoryErased' });
   expect((await store.project(folds, { ...old.folded, undoErasures: true })).now().totals.size).toBe(1);

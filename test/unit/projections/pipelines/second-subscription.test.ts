@@ -98,7 +98,7 @@ describe('the second subscription starts again', () => {
     store.transact((tx) => tx.users.put({ id: 'u1', city: 'Lovelace' }));
     for (let i = 0; i < 20; i++) pay('ada', 1);
     expect(held()).toContain('Lovelace');
-    await eraseAsAdvised(store, { table: 'users', key: 'u1' });
+    await eraseAsAdvised(store, { table: 'users', key: 'u1' }, { texts: ['Lovelace'] });
     expect(held()).not.toContain('Lovelace');
     // Transactions may continue with the subscription of the scrub.
     await scrubbed(store);

@@ -5,6 +5,7 @@ import { replay } from '../../../../src/entries/replay.js';
 import { command, commands, recordedShop } from '../../../support/servers/recorded-shop.js';
 import { doubling, replayed, withDeposits } from '../../../support/servers/replayed-shop.js';
 import { erasableShop } from '../../../support/stores/erasable-shop.js';
+import { eraseAsAdvised } from '../../../support/stores/erase-as-advised.js';
 
 const UNDOABLE = { allow: true, canUndo: () => true } as const;
 
@@ -54,7 +55,7 @@ it('recognizes an undo as a built-in command even after an erasure of its row', 
   await send('open', 'a');
   await send('rename', 'a');
   await send('memoir.undo');
-  await store.erase({ table: 'accounts', key: 'a' });
+  await eraseAsAdvised(store, { table: 'accounts', key: 'a' });
   expect((await replayed(store, commands)).report.merged.at(-1)).toMatchObject({ reason: 'builtIn' });
 });
 
