@@ -118,13 +118,13 @@ export class DataRedactor {
     const toCurrent = (data: Row): Row => stored.toPresent(data, origin);
     const current = toCurrent(event.data);
     const isDeclared = declared.isOwn(personal, current, event.stream, origin.offset);
-    const mayChange = isDeclared || places.namesFieldOf(inEvent(stored.name!)) || places.hasValue(event.data, 'own');
-    if (!mayChange && !places.hasValue(current, 'own')) return event.data;
+    const fixed = fixedTextsOf(shape);
+    const mayChange = isDeclared || places.namesFieldOf(inEvent(stored.name!));
+    if (!mayChange && !places.hasValue([current, event.data], 'own', fixed)) return event.data;
     const link = isDeclared ? 'own' : places.linkOf([current, event.data, partsOfStream(event.stream)], origin.isOwn);
     const fields = declared.replacements(personal, current, event.stream, origin.offset);
     this.#findings.hasDeclaredValues ||= withFields(current, fields, shape) !== current;
     const ofOthers = declared.fieldsOfOthers(personal, current, event.stream, origin.offset);
-    const fixed = fixedTextsOf(shape);
     const named: FieldValue[] = [];
     for (const [field, value] of Object.entries(current)) {
       if (fields.some(([name]) => name === field)) continue;

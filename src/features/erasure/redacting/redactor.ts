@@ -283,12 +283,13 @@ export class Redactor {
   }
 
   #originOf(batch: AnyBatch, names: StoredNames): Origin {
-    const { offset, at, changes, meta } = batch;
+    const { offset, at, changes, events, meta } = batch;
     const [{ table }] = this.#plan.patches;
     const inTable = changes.filter((change) => names.table(change.table)?.name === table);
     // The batch is about the erased row only if it changed no other row of the table, whose strings it may contain.
     const isOwn = inTable.length === 1 && this.#isErasedKey(inTable[0]!.key);
-    if (isOwn && changes.some((change) => this.#hasEventCopy(change))) this.#ownBatches.add(offset);
+    if (isOwn && (this.places.hasValue([meta, events], 'own') || changes.some((change) => this.#hasEventCopy(change))))
+      this.#ownBatches.add(offset);
     // The event and the `meta` of a timer come from the batch that has scheduled it.
     const fired = changes.find((change) => isFiring(batch, change))?.before;
     if (fired !== undefined && this.#ownBatches.has(fired['offset'] as number)) this.#ownBatches.add(offset);

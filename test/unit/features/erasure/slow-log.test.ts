@@ -16,7 +16,7 @@ const orders = table(z.object({ id: z.int(), user: z.string() }), {
 it('an erasure does not use up its attempts while one write waits for a slow log', async () => {
   const blocks = new BlockMedium().openErasable();
   const log = sharedLog(() => Promise.resolve(blocks), { name: 'slow' });
-  await using store = await openStore({ tables: { users, orders }, log });
+  await using store = await openStore({ tables: { users, orders }, log, retain: 'all' });
   await store.transact((tx) => tx.users.insert({ id: 'u1' }));
   const append = blocks.append.bind(blocks);
   const read = blocks.read.bind(blocks);

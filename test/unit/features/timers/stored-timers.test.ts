@@ -109,8 +109,11 @@ describe('stored timers', () => {
       for (const key of ['a', `b ${text}`]) schedule(tx, 'Reminded', { text }, { at: 0, key, repeat: 'failing' });
     });
     await store.fireTimers();
-    await store.erase({ table: 'people', key: 'p' });
-    expect(listTimers(store.now())).toMatchObject([{ key: 'a', parked: { error: 'erased' } }, { key: 'b erased' }]);
+    await store.erase({ table: 'people', key: 'p' }, { eraseIn: ['all:ids'] });
+    expect(listTimers(store.now())).toMatchObject([
+      { key: 'a', parked: { error: 'erased' } },
+      { key: erasedId(`b ${text}`) },
+    ]);
     const history = Array.from({ length: store.head }, (_, i) => [store.batch(i + 1), listTimers(store.asOf(i))]);
     expect(JSON.stringify(history)).not.toContain('Mill');
     store.check();
@@ -126,9 +129,9 @@ describe('stored timers', () => {
       store.transact((tx) => schedule(tx, 'Reminded', { text }, { at: 0, key: 'at Mill Lane', repeat: 1e9 }));
       await store.fireTimers();
     }
-    await store.erase({ table: 'people', key: 'p' });
+    await store.erase({ table: 'people', key: 'p' }, { eraseIn: ['all:ids'] });
     for (const one of [store, replica.store]) {
-      expect(listTimers(one.now())).toMatchObject([{ key: 'at erased' }]);
+      expect(listTimers(one.now())).toMatchObject([{ key: erasedId('at Mill Lane') }]);
       const history = Array.from({ length: one.head }, (_, i) => [one.batch(i + 1), listTimers(one.asOf(i))]);
       expect(JSON.stringify(history)).not.toContain('Mill');
       one.check();
@@ -144,7 +147,8 @@ describe('stored timers', () => {
     });
     const snapshot = await readSnapshot(await first.snapshot().toBytes());
     const withoutEvents = createStore({ tables, snapshot, onError() {} });
-    await expect(withoutEvents.erase({ table: 'people', key: 'p' })).rejects.toThrow(/defines their `events`$/);
+    const places = { eraseIn: ['all:undefined'], texts: ['ada@example.org'] };
+    await expect(withoutEvents.erase({ table: 'people', key: 'p' }, places)).rejects.toThrow(/defines their `events`$/);
     await first.close();
     const dropping = await openStore({ ...options, events: { Other: t.strict({}) }, drop: ['Reminded'] });
     await dropping.transact((tx) => tx.emit('Other', {}));

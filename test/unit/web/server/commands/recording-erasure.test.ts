@@ -55,7 +55,7 @@ async function afterErasure({ wire, user = { id: 'clerk' }, record = {}, later, 
   await eraseAsAdvised(
     eraser,
     { table: erased as 'people', key: 1 },
-    { texts: ['Lovelace'], ...(fields && { fields }) },
+    { ...(fields === undefined && { texts: ['Lovelace'] }), ...(fields && { fields }) },
   );
   await using reader = await open(later);
   const stored = [...medium.blocks.values(), ...medium.values.values()].map((bytes) => new TextDecoder().decode(bytes));
