@@ -48,7 +48,7 @@ export interface EraseOptions<S extends Tables, N extends keyof S & string> {
   readonly texts?: readonly string[];
   /** Metadata for the batch of the erasure, as in `transact`. The store adds the property `erases`. */
   readonly meta?: Meta;
-  /** Changes nothing. It is refused as the erasure would be, or returns its receipt with a `preview`. Default: false. */
+  /** Changes nothing: it is refused like the erasure, or returns its receipt with a `preview`. Default: false. */
   readonly dryRun?: boolean;
 }
 

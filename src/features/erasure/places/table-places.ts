@@ -72,6 +72,9 @@ export class TablePlaces {
     for (const [stored, value] of Object.entries(row)) {
       if (!this.#places.hasValue(value, link, fixed)) continue;
       const field = fieldsOf(shape).find((one) => namesOf(one).includes(stored));
+      // A row that was stored without the field shows its default, and cannot hold a replacement.
+      if (shape.kind === 'record' && shape.fields.some((one) => one.name === field && equalPlain(one.fallback, value)))
+        continue;
       const isErasable = field !== undefined && link === 'own' && !primaryKey.includes(field);
       const option = isErasable && !this.#places.isNamed([name, field]) ? 'eraseIn' : 'keep';
       this.#places.found.add(field === undefined ? IN_UNDEFINED : [name, field], site, option);

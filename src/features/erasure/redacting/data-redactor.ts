@@ -139,6 +139,11 @@ export class DataRedactor {
     if (equalPlain(current, event.data)) return masked;
     const texts = link === 'own' ? places.all : places.distinctive;
     const erased = withoutHiddenTexts(masked, texts, stored.fixed ?? WITHOUT_CODEC, toCurrent);
+    // A migration step can read a stored field that has a value, and show only a part of it.
+    const isShown = (name: string): boolean =>
+      fieldsOf(shape).some((one) => stored.namesOf(one).includes(name) && places.hasValue(current[one], link, fixed));
+    if (Object.entries(erased).some(([name, value]) => texts.isIn(value, stored.fixed) && !isShown(name)))
+      places.found.add(IN_UNDEFINED, origin, 'keep');
     if (erased === masked || (link === 'own' && places.isNamed(IN_UNDEFINED))) return erased;
     places.found.add(IN_UNDEFINED, origin, link === 'own' ? 'eraseIn' : 'keep');
     return masked;

@@ -16,7 +16,7 @@ import { OwnedFolder } from '../../../support/folders/temporary-folders.js';
 import { fastDisk } from '../../../support/logs/fast-disk.js';
 import { runs } from '../../../support/setup/runs.js';
 import { allowWarnings } from '../../../support/assertions/warnings.js';
-import { eraseAsAdvised } from '../../../support/stores/erase-as-advised.js';
+import { eraseKeeping } from '../../../support/stores/erase-as-advised.js';
 
 allowWarnings('ProjectionNotRetained');
 
@@ -38,6 +38,8 @@ const seen = projection({
   on: { Seen: (tx, { data: { secret } }) => void tx.seen.put({ secret, n: (tx.seen.get(secret)?.n ?? 0) + 1 }) },
 });
 const definitions = { tables: { people, orders }, events, projections: [cities, sizes, best, buyers, seen] } as const;
+
+const eraseIn = ['event:Seen.person', 'event:Seen.secret', 'projection:seen'];
 
 type Row = Readonly<Record<string, unknown>>;
 type View = Readonly<Record<string, { scan(): Iterable<Row> }>> & { close(): void };
@@ -149,7 +151,7 @@ class Session {
     if (!isWhole && !store.now().people.has(key)) return;
     const texts = this.#secrets.get(key) ?? [];
     const options = isWhole ? { texts } : { texts, fields: { city: 'nowhere', secret: 'erased' } };
-    const erasing = eraseAsAdvised(store, { table: 'people', key }, options);
+    const erasing = eraseKeeping(store, { table: 'people', key }, { ...options, eraseIn });
     for (const other of meanwhile) if (other.put !== key) await this.#put(store, other);
     await erasing;
     this.gone.push(...texts);

@@ -7,7 +7,7 @@ import { dataIn, emit, put, releaseFolder, rowsOf, rowsWith, text } from '../../
 import type { Row, Store } from '../../../model/harness/store-types.js';
 import { allowWarnings } from '../../../support/assertions/warnings.js';
 import { openAsRollbacks } from '../../../support/stores/omissions.js';
-import { eraseAsAdvised } from '../../../support/stores/erase-as-advised.js';
+import { eraseAsAdvised, refusedPlaces } from '../../../support/stores/erase-as-advised.js';
 
 openAsRollbacks();
 
@@ -89,8 +89,9 @@ describe.each([
     const note = (value: string) => (store: Store) =>
       store.transact(() => undefined, { evenEmpty: true, meta: { note: value } });
     await run(users({ street: text, city: text }), rows, note('Mill Lane 4'), note('York'));
-    const notes = (store: Store) => [2, 3].map((offset) => store.batch(offset).meta['note']);
-    expect(await run({ ...users({}), ...more }, erase(), notes)).toEqual(['erased', 'York']);
+    expect(await run({ ...users({}), ...more }, erase())).toMatchObject({
+      kept: [{ place: 'all:meta', offsets: [2] }],
+    });
   });
 
   it('is refused unless a field and the copy that an alias makes of it get the same replacement', async () => {
@@ -145,7 +146,7 @@ describe.each([
       put('users', { id: 'u1', name: 'SECRET' }),
       emit('Sent', { to: 'SECRET' }),
     );
-    await run(withType(z.object({})), erase(), save);
+    await run(withType(z.object({})), erase({ texts: ['SECRET'] }), save);
     expect(bytes()).not.toContain('SECRET');
     expect(await run(withType(z.object({ to: text })), dataIn('s'))).toEqual([{ to: 'erased' }]);
   });
@@ -157,7 +158,7 @@ describe.each([
       events: { Other: event(z.object({}), impersonal), ...events },
     });
 
-    it('is refused if a migration step would fail on the replacement, or the release lacks the step', async () => {
+    it('is refused if a migration step reads an erased value, or the release lacks the step', async () => {
       const { run, bytes } = releaseFolder(snapshots);
       const url = 'https://example.org/ada';
       await run(
@@ -169,10 +170,12 @@ describe.each([
         migrate: { 2: (data: { url: string }) => ({ host: new URL(data.url).host }) },
         ...impersonal,
       });
-      await expect(run(withTypes({ Linked }), erase({ texts: [url], eraseIn: ['all:undefined'] }))).rejects.toThrow(
-        /a migration step fails.*Nothing was erased/,
-      );
-      await expect(run(withTypes({}), erase())).rejects.toMatchObject({ reason: 'ReleaseTooOld', event: 'Linked' });
+      const refused = (store: Store) => refusedPlaces(store.erase({ table: 'users', key: 'u1' }, {}));
+      expect(await run(withTypes({ Linked }), refused)).toEqual({ 'all:undefined': 'keep' });
+      await expect(run(withTypes({}), erase({ texts: [url] }))).rejects.toMatchObject({
+        reason: 'ReleaseTooOld',
+        event: 'Linked',
+      });
       expect(bytes()).not.toContain('"erased"');
       expect(await run(withTypes({ Linked }), dataIn('s'))).toEqual([{ host: 'example.org' }]);
     });
@@ -190,10 +193,9 @@ describe.each([
         ...impersonal,
       });
       await expect(run(withTypes({ Greeted }), erase({ texts: ['Ada Lovelace'] }))).rejects.toThrow(
-        'composes an erased text',
+        'computes a personal field',
       );
-      await run(withTypes({ Greeted }), erase({ texts: ['Ada', 'Lovelace'] }));
-      expect(await run(withTypes({ Greeted }), dataIn('s'))).toEqual([{ name: 'erased erased' }]);
+      expect(await run(withTypes({ Greeted }), dataIn('s'))).toEqual([{ name: 'Ada Lovelace' }]);
     });
 
     describe('of a personal field that a migration step computes', () => {

@@ -137,5 +137,5 @@ it('finds rows of tables that the program no longer defines, if they have an old
   await using store = await openStore({ tables: { rows }, retired: ['notes'], log: logOf() });
   await store.transact((tx) => tx.rows.insert({ id: 'r1', a: 'Ada Lovelace' }));
   const { kept } = await eraseAsAdvised(store, { table: 'rows', key: 'r1' });
-  expect(kept).toMatchObject([{ place: 'all:undefined', offsets: [1] }]);
+  expect(kept).toMatchObject([{ place: 'all:undefined' }]);
 });

@@ -12,9 +12,9 @@ openAsRollbacks();
 const events = { Noted: event(z.object({}), { personal: [] }) };
 const users = (fields: z.ZodRawShape, options?: object) => ({ tables: { users: rowsWith(fields, options) }, events });
 const erase = (options?: object) => (store: Store) => eraseAsAdvised(store, { table: 'users', key: 'u1' }, options);
-/** Writes a text into `meta`, which an erasure searches. */
+/** Writes a text about the row into `meta`. */
 const note = (said: string) => (store: Store) =>
-  store.transact(() => undefined, { evenEmpty: true, meta: { note: said } });
+  store.transact(() => undefined, { evenEmpty: true, meta: { note: said, about: 'u1' } });
 const notesAt =
   (...offsets: number[]) =>
   (store: Store) =>

@@ -6,7 +6,7 @@ import { emit, put, releaseFolder, rowsOf, rowsWith, text } from '../../../../su
 import type { Store } from '../../../../model/harness/store-types.js';
 import { allowWarnings } from '../../../../support/assertions/warnings.js';
 import { openAsRollbacks } from '../../../../support/stores/omissions.js';
-import { eraseAsAdvised } from '../../../../support/stores/erase-as-advised.js';
+import { eraseAsAdvised, refusedPlaces } from '../../../../support/stores/erase-as-advised.js';
 
 openAsRollbacks();
 allowWarnings('EffectMissing');
@@ -117,15 +117,15 @@ describe.each([false, true])('an erasure, with snapshots: %s', (snapshots) => {
     });
   });
 
-  it('names a table that is not defined, and removes its rows with an old text once it is dropped', async () => {
+  it("names a table that is not defined, and removes the person's rows once it is dropped", async () => {
     const { run, bytes } = releaseFolder(snapshots);
     const notes = put('notes', { id: 'n1', text: 'to SECRET@example.org' }, { id: 'n2', text: 'OTHER' });
     await run({ tables: { users, notes: rowsWith({ text }) } }, ada, notes);
-    const receipt = await run<{ notReached: string[] }>({ tables: { users } }, (store) =>
-      eraseAsAdvised(store, { table: 'users', key: 'u1' }, { dryRun: true }),
-    );
-    expect(receipt.notReached).toContain('the table notes, which is not defined here');
-    expect(await run({ tables: { users }, drop: ['notes'] }, erase)).toMatchObject({ notReached: receipt.notReached });
+    const target = { table: 'users', key: 'u1' };
+    const places = await run({ tables: { users } }, (store) => refusedPlaces(store.erase(target, {})));
+    expect(places).toEqual({ 'all:undefined': 'keep' });
+    const options = { eraseIn: ['all:undefined'], texts: ['SECRET@example.org'] };
+    await run({ tables: { users }, drop: ['notes'] }, (store) => store.erase(target, options));
     expect(bytes()).not.toContain('SECRET');
     expect(bytes()).toContain('OTHER');
   });

@@ -72,7 +72,9 @@ it('erases from rows, events, records and projections of all nodes, and loses no
   const writers = [n1, n2, inMemory].map(async (node) => {
     for (; !done.signal.aborted; await sleep(5)) await node.run('add', job(`user${count++}`), { timeoutMs: 60_000 });
   });
-  const receipt = await n1.erase(ADA, { ...NAME, meta: { actor: 'clerk' } }).finally(() => done.abort());
+  const receipt = await n1
+    .erase(ADA, { ...NAME, eraseIn: ['command:add'], meta: { actor: 'clerk' } })
+    .finally(() => done.abort());
   await Promise.all(writers);
   expect(receipt).toMatchObject({ kept: [], refolded: ['seen'], offset: n2.store.lastErasure });
   expect(receipt.notReached.join()).toMatch(/backups.*LineageChanged/);
@@ -180,7 +182,7 @@ it('erases from a projection that is yet to be rebuilt', async () => {
   const release = { ...emitting, release: 2, projections, rebuild: 'online', previous };
   const node = await open('n1', release);
   await expect(node.waitForRebuilds()).rejects.toMatchObject({ code: 'ProjectionStale' });
-  await node.erase(ADA, NAME);
+  await eraseAsAdvised(node, ADA, NAME);
   expect([filesWith('ada@', root), node.status().rebuilds?.length]).toEqual([[], 1]);
   await node.close();
   isBroken = false;
@@ -336,7 +338,7 @@ it('is not listed as an unrecorded command by a replay', async () => {
   const release = { tables: { ...v1.tables, ...sessionTables() }, commands, record: true };
   const node = await testCluster({ hasFolders: true }).open('n1', release);
   const { offset } = await node.run('add', job('ada'), { id: 'first' });
-  await node.erase(ADA, NAME);
+  await eraseAsAdvised(node, ADA, NAME);
   using fork = await node.store.fork({ at: offset });
   expect((await replay(node.store, { onto: fork, commands })).merged).toEqual([]);
 });
