@@ -6,6 +6,7 @@ import { difference } from '../harness/model.js';
 import { attempt, attemptAsync, until } from '../harness/outcome.js';
 import { step } from '../harness/part.js';
 import { drawErasure } from './erasure.js';
+import { eraseKeeping } from '../../support/stores/erase-as-advised.js';
 
 export const dryRuns = feature({
   name: 'dry runs',
@@ -37,7 +38,9 @@ export const dryRuns = feature({
           kinds: ERASABLE,
           draw: (random) => drawErasure(random, world),
           async run({ table, key, fields }) {
-            const outcome = await attemptAsync(() => world.writer.erase({ table, key }, { fields, dryRun: true }));
+            const outcome = await attemptAsync(() =>
+              eraseKeeping(world.writer, { table, key }, { fields, dryRun: true }),
+            );
             if (outcome.value === undefined)
               return expectTrue('a dry run fails', outcome.code.startsWith('Row'), outcome);
             for (const { before } of world.share(outcome.value).preview!) transactions.expectBatch(before as never);

@@ -64,7 +64,9 @@ export const erasure = feature({
       eraseRows(model, erasing);
       for (const part of world.parts) part.eraseDeclared?.(erasing);
       redactTexts(model, texts, world.features.has('personal fields'));
-      for (const text of texts.certain) erasedTexts.add(text);
+      // The model has the rows and events that keep a text, but not all the other places.
+      if (!receipt.kept.some(({ place }) => /^(all|command|projection):/.test(place)))
+        for (const text of texts.certain) erasedTexts.add(text);
 
       // The batch of the erasure may delete expired rows, as other transactions do.
       const draft = model.begin(world.time);

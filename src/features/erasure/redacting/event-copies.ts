@@ -40,7 +40,7 @@ export function redactedCopy(
       ? fieldsOfOutcome(table, row, redactor, origin)
       : {
           // Deliveries of a stream stay in order, under its new name.
-          stream: losesStream ? erasedId(stream!) : stream,
+          stream: losesStream ? erasedId(stream) : stream,
           ...(hasEvent && fieldsOfEvent(given, row as EventRow, redactor, origin)),
           ...(role.owner === 'effects' && fieldsOfDelivery(row as DeliveryRow, row !== given, redactor, origin)),
           ...(role.owner === 'timers' && {

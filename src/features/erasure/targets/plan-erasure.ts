@@ -66,7 +66,7 @@ export function writeErasure(tx: OpenTransaction, { table, key, fields }: Erasur
   else tx.writer(table.name).update(key, fields);
   for (const patch of named) {
     const writer = tx.writer(patch.table);
-    const row = writer.get(patch.key) as Row | undefined;
+    const row = writer.get(patch.key);
     if (row !== undefined && patch.where!.every(([field, value]) => equalPlain(row[field], value)))
       writer.update(patch.key, Object.fromEntries(patch.fields!.map(([field, value]) => [field, value])));
   }

@@ -174,9 +174,11 @@ export class OldTexts {
     const own = [...this.#found.keys()].filter((old) => !given.includes(old)).map((old) => this.#oldText(old));
     const chosen = given.map((old) => ({ old, by: this.#replacementOf(old), isEverywhere: true }));
     const ofOthers = [...this.#others.values()].flatMap((values) => [...values]);
-    const unique = table.definition.indexes.flatMap(({ unique, named }) => (unique && named.length === 1 ? named : []));
+    const uniqueFields = table.definition.indexes.flatMap(({ unique, named }) =>
+      unique && named.length === 1 ? named : [],
+    );
     const isUnique = ({ old, isEverywhere }: OldText): boolean =>
-      isEverywhere && unique.some((field) => this.#found.get(old)!.has(field));
+      isEverywhere && uniqueFields.some((field) => this.#found.get(old)!.has(field));
     const keyParts = [...this.#keyParts().keys()].filter((part) => !this.#isShared(part));
     return {
       ...this.#withEncodings([...own, ...chosen], ofOthers),

@@ -335,7 +335,7 @@ describe('a store from which values are erased', () => {
     ).rejects.toMatchObject({
       code: 'RowNotFound',
     });
-    await expect(eraseAsAdvised(store, { table: 'contacts', key: 'c1' } as never)).rejects.toMatchObject({
+    await expect(eraseAsAdvised(store, { table: 'contacts', key: 'c1' })).rejects.toMatchObject({
       code: 'OptionInvalid',
     });
     for (const options of [
@@ -348,7 +348,7 @@ describe('a store from which values are erased', () => {
       { dryRun: 'yes' },
     ])
       await expect(eraseAsAdvised(store, target, options as never)).rejects.toMatchObject({ name: 'MemoirError' });
-    await expect(eraseAsAdvised(store, { table: 'nothing', key: 1 } as never)).rejects.toThrow('no table');
+    await expect(eraseAsAdvised(store, { table: 'nothing', key: 1 })).rejects.toThrow('no table');
     expect(store.head).toBe(3);
     expect(contentOf(store)).toContain(old);
     store.check();

@@ -69,7 +69,7 @@ describe.each([
     const target = new TestTarget(messagesOf(store, BROKER), 'down', { retry: { firstMs: 200, maxMs: 200 } });
     const offsets = [await join('ada'), await join('bob'), await join('ada')];
     await expect.poll(() => store.stats().subscriptions?.[0]?.lastError?.message).toContain('ada@');
-    const receipt = await eraseAsAdvised(store, ADA);
+    const receipt = await eraseAsAdvised(store, ADA, { texts: [userOf('ada').email] });
     const calls = target.calls.length;
     expect([receipt.isFound, named(receipt)]).toEqual([true, []]);
     expect(JSON.stringify(store.stats())).not.toContain('ada@');

@@ -229,7 +229,7 @@ describe.each(LOGS)('an erasure in a stream on %s', (_, createLog) => {
     store.changes({ erasures: 'handled' }).subscribe(add);
     store.changes({ where: ({ before }) => before?.email === EMAIL }).subscribe(add);
     const next = store.follow().next();
-    await eraseAsAdvised(store, ADA, { ...options, meta: { actor: EMAIL } });
+    await eraseAsAdvised(store, ADA, { ...options, texts: [EMAIL], meta: { actor: EMAIL } });
     add((await next).value as AnyBatch);
     expect(batches.map(({ changes }) => changes)).toMatchObject(Array.from({ length: 4 }, () => [{ ...HIDDEN, kind }]));
     expect(JSON.stringify(batches)).not.toContain(EMAIL);
