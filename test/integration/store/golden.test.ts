@@ -132,7 +132,7 @@ it.each([avro, json])(
       const { id, hasGeneratedId = false, ...batch } = store.batch(offset);
       expect({ ...batch, id: hasGeneratedId ? undefined : id }).toStrictEqual(expected.batch(offset));
     }
-    await store.erase({ table: 'everything', key: 'one' });
+    await store.erase({ table: 'everything', key: 'one' }, { keep: ['everything', 'odd-name', 'all:meta', 'all:ids'] });
     await store.transact((tx) => tx['odd-name'].delete(['last', 1]));
     store.check();
     await store.close();

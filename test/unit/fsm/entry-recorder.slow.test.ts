@@ -10,6 +10,7 @@ import { fileLog } from '../../../src/entries/log-file.js';
 import { replay } from '../../../src/entries/replay.js';
 import { serve, sessionTables } from '../../../src/entries/server.js';
 import { hashesOf, testCluster, type TestNode } from '../../support/state-machines/nodes.js';
+import { eraseAsAdvised } from '../../support/stores/erase-as-advised.js';
 
 const Person = z.object({ id: z.string(), email: z.string() });
 const tables = {
@@ -119,7 +120,7 @@ describe('a release with record', () => {
     const log = fileLog({ dir: join(root, 'copy') });
     await log.restore(join(root, 'n1'));
     await using copy = await openStore({ tables, events, log });
-    await copy.erase({ table: 'people', key: 'p1' });
+    await eraseAsAdvised(copy, { table: 'people', key: 'p1' }, { texts: ['ada@example.org'] });
     const records = [joined, invited].map(({ offset }) => recordedCommand(copy.batch(offset)));
     expect(records).toMatchObject([{ incomplete: 'erased' }, { input: { phone: 'none' } }]);
     expect(JSON.stringify(records)).not.toContain('ada@example.org');

@@ -15,6 +15,7 @@ import { testSeeds } from '../../../support/random/random-seed.js';
 import { TestRandom } from '../../../support/random/test-random.js';
 import { runs } from '../../../support/setup/runs.js';
 import { openRelease, releaseFolder } from '../../../support/stores/releases.js';
+import { eraseAsAdvised } from '../../../support/stores/erase-as-advised.js';
 
 allowWarnings();
 
@@ -206,7 +207,8 @@ async function runProgram(kind: Kind, random: TestRandom): Promise<void> {
     'save a snapshot': async () => (snapshot = await store.snapshot().toBytes()),
     compact: () => store.compact(Math.max(1, store.head - random.below(10))),
     restore: () => rival === undefined && store.restore(snapshot, { undoErasures: true }),
-    erase: () => rival === undefined && store.erase({ table: 'users', key: 'ada' }, { fields: { name: 'erased' } }),
+    erase: () =>
+      rival === undefined && eraseAsAdvised(store, { table: 'users', key: 'ada' }, { fields: { name: 'erased' } }),
   };
   for (let i = 0; i < 30; i++) {
     const name = random.bool(0.6) ? random.pick(['write', 'write concurrently']) : random.pick(Object.keys(steps));

@@ -21,6 +21,7 @@ import { fakeMinutes } from '../../../support/async/fake-time.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { LedgerFolder } from '../../../support/stores/ledger.js';
 import { HOUR, KINDS, openShop, START, tables, write, type Db } from '../../../support/stores/shop-history.js';
+import { eraseAsAdvised } from '../../../support/stores/erase-as-advised.js';
 
 const all = <A>(points: Observable<A>) => firstValueFrom(points.pipe(toArray()));
 const totals = groupBy({ name: 'totals', of: { orders: tables.orders }, by: 'customer', measures: { n: count() } });
@@ -87,7 +88,7 @@ describe.each(KINDS)('timeline on a store in a %s', (kind) => {
     const { store } = await openShop(kind, 100);
     const seen = collect(timeline(store, email));
     await eventually(() => expect(seen.points.at(-1)?.offset).toBe(90));
-    await store.erase({ table: 'customers', key: 'c2' });
+    await eraseAsAdvised(store, { table: 'customers', key: 'c2' });
     await eventually(() => expect(seen.end).toMatchObject({ code: 'LineageChanged', reason: 'HistoryErased' }));
     expect([seen.points.at(-1)?.offset, store.holders()]).toEqual([90, []]);
   });

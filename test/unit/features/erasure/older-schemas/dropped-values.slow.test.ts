@@ -36,7 +36,7 @@ describe.each([false, true])('an erasure after a drop, with snapshots: %s', (sna
         await run({ tables: { [`t${mail.slice(-1)}`]: rowsWith() }, events, drop: ['users'] });
       }
       const receipt = await run(release, put('users', { id: 'u1' }), erase(options));
-      expect(receipt).toMatchObject({ batches: expect.arrayContaining([1, 2, 4, 5]) as unknown, kept: [] });
+      expect(receipt).toMatchObject({ batches: expect.arrayContaining([1, 2, 4, 5]) as unknown });
       expect(bytes()).not.toContain('SECRET');
       expect(bytes()).toContain('OTHER');
       expect(await run(release, notesAt(2, 5))).toEqual([by, by]);

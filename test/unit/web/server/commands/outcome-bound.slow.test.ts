@@ -20,6 +20,7 @@ import {
   servedTables,
 } from '../../../../support/servers/served-bank.js';
 import { allowWarnings } from '../../../../support/assertions/warnings.js';
+import { eraseAsAdvised } from '../../../../support/stores/erase-as-advised.js';
 
 allowWarnings('QuotaNearlyReached', 'QuotaReached');
 
@@ -139,7 +140,7 @@ describe('outcomeBytesPerUser', () => {
     expect([(await post(echo('a'))).status, (await post(echo('b'))).status]).toEqual([200, 429]);
     await store.restore(snapshot);
     expect([(await post(echo('b'))).status, (await post(echo('c'))).status]).toEqual([200, 429]);
-    await store.erase({ table: 'accounts', key: 'secret-account' });
+    await eraseAsAdvised(store, { table: 'accounts', key: 'secret-account' });
     expect((await post(echo('c'))).status).toBe(200);
   });
 
