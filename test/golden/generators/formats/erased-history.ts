@@ -15,9 +15,15 @@ export async function eraseSome(
 ): Promise<void> {
   const eraseIn = ['all:meta', 'all:ids'];
   const fields = { text: 'gone', raw: new Uint8Array(2), when: new Date(0), maybe: undefined };
-  await store.erase({ table: 'everything', key: 'one' }, { fields, eraseIn, keep: ['everything', 'odd-name'] });
+  await store.erase(
+    { table: 'everything', key: 'one' },
+    { fields, eraseIn, keep: ['everything', 'odd-name', 'all:meta'] },
+  );
   await transact((tx) => void tx['odd-name'].insert({ a: 'last', 'b-c': 1 }), { id: 'last' });
-  await store.erase({ table: 'everything', key: 'two' }, { texts: ['ada'], eraseIn, keep: ['everything', 'odd-name'] });
+  await store.erase(
+    { table: 'everything', key: 'two' },
+    { texts: ['ada'], eraseIn, keep: ['everything', 'odd-name', 'all:meta'] },
+  );
 }
 
 /** Writes the batches of the folders without events, and erases some of their values. */
