@@ -21,7 +21,7 @@ import { runs } from '../../support/setup/runs.js';
 import { SimulatedDisk } from '../../support/logs/simulated-disk.js';
 import { SimulatedHost } from '../../support/logs/simulated-host.js';
 import { TestRandom } from '../../support/random/test-random.js';
-import { eraseAsAdvised } from '../../support/stores/erase-as-advised.js';
+import { eraseKeeping } from '../../support/stores/erase-as-advised.js';
 
 const people = table(t.strict({ id: t.string, name: t.string }), { primaryKey: 'id' });
 const events = { Paid: t.strict({ cents: t.Int }) };
@@ -137,7 +137,7 @@ class Stores {
     else if (choice < 89) await this.reopen();
     else if (choice < 91) await this.reopen(() => this.#indexFiles().forEach((path) => disk.blocking.remove(path)));
     else if (choice < 93) await this.reopen(() => this.#indexFiles().forEach((path) => this.#damage(path)));
-    else if (choice < 95) await this.both((store) => eraseAsAdvised(store, { table: 'people', key: person }));
+    else if (choice < 95) await this.both((store) => eraseKeeping(store, { table: 'people', key: person }));
     else if (!this.isMigrated) await this.reopen(() => (this.isMigrated = true));
     else if (choice < 98) await this.both((store) => store.undo(since, { id: `u${since}`, compensate: () => {} }));
     else {
