@@ -8,6 +8,7 @@ import { PastModel } from './past-model.js';
 import type { ModelErasure, ModelRow, Name, Relation, Rule, State } from './past-model.js';
 import { authenticate } from './served-bank.js';
 import { callerOf } from './served-desk.js';
+import { eraseKeeping } from '../stores/erase-as-advised.js';
 
 const NAMES = ['projects', 'tickets', 'labels', 'members'] as const;
 const PARENTS = { tickets: 'projects', labels: 'tickets', members: 'projects' } as const;
@@ -74,7 +75,11 @@ export class PastScene {
   async erase(): Promise<void> {
     const [target, key] = [pick(this.#random, NAMES), pick(this.#random, IDS)];
     const isWhole = this.#random.bool(0.7) || !this.#exists(target, key);
-    const { offset } = await this.store.erase({ table: target, key }, isWhole ? {} : { fields: { text: 'erased' } });
+    const { offset } = await eraseKeeping(
+      this.store,
+      { table: target, key },
+      isWhole ? {} : { fields: { text: 'erased' } },
+    );
     const { others = {} } = this.store.batch(offset).meta['erases'] as { others?: object };
     if (isWhole) this.#erasures.push({ offset, target, tables: [target, ...Object.keys(others)] });
   }

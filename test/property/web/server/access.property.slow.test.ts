@@ -14,7 +14,9 @@ import { callerOf } from '../../../support/servers/served-desk.js';
 import { PastScene } from '../../../support/servers/past-scene.js';
 import { useSteppingClock, watchJobs } from '../../../support/servers/scheduling.js';
 import { TestRandom } from '../../../support/random/test-random.js';
-import { eraseKeeping } from '../../../support/stores/erase-as-advised.js';
+import { allowWarnings } from '../../../support/assertions/warnings.js';
+
+allowWarnings('ErasureIncomplete');
 
 type Tables = Record<string, Table<Loose, unknown, Record<string, readonly string[]>>>;
 type Writers = Record<string, TableWriter<Loose, unknown, unknown>>;
@@ -171,7 +173,7 @@ describe('access to the past', () => {
       using past = new PastScene(seed);
       for (let round = 0; round < 2; round++) {
         for (let i = 0; i < 20; i++) past.write();
-        if (seed % 3 === 0) await eraseKeeping(past);
+        if (seed % 3 === 0) await past.erase();
         expect(await past.served(), JSON.stringify(past.access)).toEqual(past.modelled());
       }
     });
