@@ -1,6 +1,6 @@
-// An intersection with a refined member, such as a result of `withShape`, has no `fieldsOf`. As a field it is stored as
-// plain data, and that must stay: a shape is part of the digests of a release. New input is also checked against the
-// codec that this module returns. Rows and events need fields, so they use that codec alone.
+// An intersection with a union or a refined member, such as a result of `withShape`, has no `fieldsOf`. As a field it
+// is stored as plain data, and that must stay: a shape is part of the digests of a release. New input is also checked
+// against the codec that this module returns. Rows and events need fields, so they use that codec alone.
 
 import * as t from 'io-ts';
 
@@ -28,13 +28,21 @@ export function withMemberShapes(codec: Codec): Codec {
     return isSame ? codec : asRefinement(codec, t.union(members as Members));
   }
   if (tag?._tag !== 'IntersectionType' || fieldsOf(inner) !== undefined) return codec;
-  const shape = unrefined(inner);
-  return fieldsOf(shape) === undefined ? codec : asRefinement(codec, shape);
+  const variants = variantsOf(inner);
+  if (variants.every((variant) => fieldsOf(variant) === undefined)) return codec;
+  return asRefinement(codec, variants.length === 1 ? variants[0]! : t.union(variants as Members));
 }
 
-function unrefined(codec: Codec): Codec {
+/** Multiplies out the unions, without refinements: `(A | B) & C` has the variants `A & C` and `B & C`. */
+function variantsOf(codec: Codec): readonly Codec[] {
   const tag = tagged(unwrapped(codec));
-  return tag?._tag === 'IntersectionType' ? t.intersection(tag.types.map(unrefined) as Members) : unwrapped(codec);
+  if (tag?._tag === 'RecursiveType') return variantsOf(tag.type);
+  if (tag?._tag === 'UnionType') return tag.types.flatMap(variantsOf);
+  if (tag?._tag !== 'IntersectionType') return [unwrapped(codec)];
+  let choices: (readonly Codec[])[] = [[]];
+  for (const variants of tag.types.map(variantsOf))
+    choices = choices.flatMap((chosen) => variants.map((variant) => [...chosen, variant]));
+  return choices.map((members) => t.intersection(members as Members));
 }
 
 function unwrapped(codec: Codec): Codec {
