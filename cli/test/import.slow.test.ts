@@ -46,6 +46,20 @@ describe('memoir import', () => {
     expect((await memoir('rows', data, 'perQueue', '--json')).out).toContain('"tasks":2');
   });
 
+  it('names the lines that it skips as a title', async () => {
+    const { file, args } = fileOf([]);
+    writeFileSync(file, `Tasks\n,,\nExported by,Ann\n${HEADER}t1,mail,1,yes,,\n`);
+    expect((await memoir(...args, '--create')).out).toBe('skipped as a title: line 1, line 3\ntasks: 1 new\n');
+    expect(valuesIn(await memoir(...args, '--json'))).toMatchObject([{ titleLines: [1, 3] }]);
+  });
+
+  it('reads the export of a row that begins like the mark of a row', async () => {
+    const { file, data, args } = fileOf(["'\u2060id,queue,1,yes,,", "'\u2060'\u2060x,mail,1,yes,,"]);
+    await memoir(...args, '--create');
+    writeFileSync(file, (await memoir('export', data, 'tasks')).out);
+    expect((await memoir(...args)).out).toBe('tasks: 0 new, 2 already there\n');
+  });
+
   it('lists all missing options in one error, including those for the header and a new folder', async () => {
     const { data, file } = fileOf([]);
     const rows = 't1; mail;1.234;yes;01/02/2026 10:00:00.0001;a;x\nt2;mail;1;no;;;x\n';

@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 
 import { runs } from '../../test/support/setup/runs.js';
 import { columnsOf } from '../src/csv/columns.js';
-import { csvOf, headerOf } from '../src/csv/csv-text.js';
+import { csvOf, headerOf, markRow } from '../src/csv/csv-text.js';
 import { parseSchema } from '../src/data/schema.js';
 import { CHUNK_BYTES, readRows } from './support/read-file.js';
 
@@ -40,6 +40,11 @@ describe.each(['\n', '\r\n', '\r'])('a CSV file whose lines end with %j', (end) 
     ['id,name\n1,Ada\nid,name,city\n4,Dee,York\n', ['1|Ada', refused('3 is a second header'), refused('4 has 3')]],
     ['id,name\n1,Ada\nID,Name\n2,Bob\n', ['1|Ada', refused('3 is a second header'), '2|Bob']],
     ['1,Ada\nid,name\n2,Bob\n', [refused('1 could be a row'), '2|Bob']],
+    ['ada,Ada\nid,name\n2,Bob\n', [refused('1 could be a row'), '2|Bob']],
+    ['Nr,Kunde\nk1,Ada\n\nid,name,city\n2,Bob,York\n', [refused('2 could be a row'), '2|Bob|York']],
+    ['ada,Ada,Rome,\nid,name,city\n2,Bob,York\n', [refused('1 could be a row'), '2|Bob|York']],
+    ['id,name,\n1,Smith,Ada\n2,Bob\n', [refused('2 has 3 cells, and the header 2'), '2|Bob']],
+    ['id,name,\n1,Ada,x\n2,y\n3,Cy,z\n', ['1|Ada', refused('3 has 2 cells, and the header 3'), '3|Cy']],
   ])('has the wrong lines of %j refused', async (text, expected) => {
     expect(await readLines(text)).toEqual(expected);
   });
@@ -59,10 +64,24 @@ describe.each(['\n', '\r\n', '\r'])('a CSV file whose lines end with %j', (end) 
     ['id,name\n1,Ada,\n\n2,Bob,\n', ['1|Ada', '2|Bob']],
     ['id, name\n1, "Smith, Ada"\n', ['1|Smith, Ada']],
     ['"March" staff,,\nName\nBy Eve, 2026\n\nid,name,city\n1,Ada,York', ['1|Ada|York']],
+    ['id,name,\n1,Ada\n\n2,Bob\n', ['1|Ada', '2|Bob']],
+    ['id,name,,\n1,Ada,\n', ['1|Ada']],
+    ['Staff,,\nExported by,Ann,\nMarch 1, 2026\nid,name,city\n1,Ada,York', ['1|Ada|York']],
+    ['Created:,2026-03-01,,,\nid,name\n1,Ada', ['1|Ada']],
     ['id,name\n1,name\nid,id\n', ['1|name', 'id|id']],
   ])('is read from %j', async (text, expected) => {
     expect(await readLines(text)).toEqual(expected);
   });
+});
+
+it('refuses a row with a wrong value above the header', async () => {
+  expect(await read('a,n/a,2026-03-01\nid,due,paid\n', invoices)).toEqual([refused('1 could be a row')]);
+});
+
+it('refuses a second header in a file that begins as an export does', async () => {
+  const header = headerOf(columnsOf(people));
+  expect(await read(`${header}1,Ada,York\r\n${header}`)).toEqual(['1|Ada|York', refused('3 is a second header')]);
+  await expect(read(`${header}id,city,name\r\n`)).rejects.toThrow('line 2 is a second header, with other columns');
 });
 
 it('loses no row after a title of two lines, if the text searched for the header ends within quotes', async () => {
@@ -99,7 +118,19 @@ describe('a line', () => {
   it('is refused if it is too long', async () => {
     const rows = await read(`{"id":"1"}\n{"id":"${long}"}\n{"id":"3"}`);
     expect(rows).toEqual(['1', refused('2 has more than 33554432 characters'), '3']);
-    await expect(read(`id,name\n1,Ada\n2,${long}\n`)).rejects.toThrow('line 3 has more than 33554432 characters');
+    await expect(read(`id,name\n1,Ada\n2,${long}\n`)).rejects.toThrow(
+      /line 3 has more than 33554432 characters.*allows$/,
+    );
+  });
+
+  it('is refused before all of its cells are parsed', async () => {
+    const text = `id,name\n${'1,Ada\n'.repeat(2e4)}2${','.repeat(2e7)}x\n`;
+    await expect(read(text)).rejects.toThrow('line 20002 has more than 65536 cells');
+  });
+
+  it.each(['', '\n3,Cy'])('is read whole if it is long, before %j', async (end) => {
+    const name = ',x'.repeat(6e5);
+    expect((await read(`id,name\n2,"${name}"${end}`))[0] === `2|${name}`).toBe(true);
   });
 
   it.each([
@@ -130,6 +161,19 @@ describe('an export', () => {
         expect(await readRows(notes, csv)).toEqual([{ line: 2, row: { id, text } }]);
       }),
       { numRuns: runs(200), examples: [[1, 'x;=1+1\t"=2\n-3']] },
+    );
+  });
+
+  it('is read back if its rows look like a header, or like the mark of such a row', async () => {
+    const own = columnsOf(people);
+    const text = fc.constantFrom('id', ' Id ', '-id', 'name', 'city', 'x', "'\u2060", "'\u2060id", "'\u2060 ");
+    await fc.assert(
+      fc.asyncProperty(text, text, text, async (id, name, city) => {
+        const cells = [id, name, city].map((value, i) => own[i]!.write(value));
+        const csv = headerOf(own) + csvOf([markRow(cells, own)]);
+        expect(await readRows(people, csv)).toEqual([{ line: 2, row: { id, name, city } }]);
+      }),
+      { numRuns: runs(200), examples: [['id', 'city', 'name']] },
     );
   });
 

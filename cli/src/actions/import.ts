@@ -46,14 +46,17 @@ export async function runImport(
   await using _claim = options.dryRun === true ? undefined : await claimStore(data, options);
   const stored = await locate(data, options);
   const open = () => openInput(path, options.encoding, terminal.input, options.format);
-  const read = async (file: InputFile | AvroFile, writesAvro: boolean) =>
-    readRows(terminal, file.name, await rowsOf(file, table, options, program.toWrite.rowBytesMax), input, writesAvro);
+  const read = async (file: InputFile | AvroFile, writesAvro: boolean) => {
+    const titleLines: number[] = [];
+    const found = await rowsOf(file, table, options, program.toWrite.rowBytesMax, (line) => titleLines.push(line));
+    return { ...(await readRows(terminal, file.name, found, input, writesAvro)), titleLines };
+  };
   const adviceOnFile = async () => optionsAdvice((await read(await open(), false)).needs);
   const hasLog = await checkLog(stored, options.create === true || options.store !== undefined, adviceOnFile);
   const file = await open();
-  const { rows, refusals, needs } = await read(file, await isAvroTarget(stored));
+  const { rows, refusals, needs, titleLines } = await read(file, await isAvroTarget(stored));
   const { dryRun = false, skipRefused = false, json = false, onConflict } = options;
-  const about = { table: name, rows: rows.length + refusals.length, needs, dryRun };
+  const about = { table: name, rows: rows.length + refusals.length, needs, titleLines, dryRun };
   if (dryRun) {
     const plan = planImport(await copyInMemory(program, stored, hasLog), table, rows, onConflict);
     return printReport(terminal, { ...about, counts: plan.counts, refusals: [...refusals, ...plan.refusals] }, json);

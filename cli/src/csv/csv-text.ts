@@ -1,7 +1,8 @@
 import { stringify } from 'csv-stringify/sync';
 
+import { namedColumns, type NameMap } from './column-names.js';
 import type { Column } from './columns.js';
-import { mark } from './formulas.js';
+import { mark, ROW_MARK } from './formulas.js';
 
 /**
  * Lines end as in RFC 4180. Quotes keep spaces at the ends of a cell, and line breaks: by itself, the library quotes
@@ -19,6 +20,14 @@ function withoutLeadingMinus(cells: readonly string[]): readonly string[] {
 /** The first line of an exported table. */
 export function headerOf(columns: readonly Column[]): string {
   return csvOf([columns.map(({ name }) => mark(name))]);
+}
+
+const NO_MAP: NameMap = new Map();
+
+/** Marks a row that an import would refuse as a second header. */
+export function markRow(cells: readonly string[], columns: readonly Column[]): readonly string[] {
+  const needsMark = cells[0]!.startsWith(ROW_MARK) || namedColumns(cells, columns, NO_MAP) !== undefined;
+  return needsMark ? cells.with(0, ROW_MARK + cells[0]!) : cells;
 }
 
 /** Without quotes, PostgreSQL reads an empty cell as null, and a line `\.` as the end of the data. */

@@ -17,6 +17,9 @@ const INNER_MARK = "'\u2060";
 const INNER_FORMULA = /(?<=[;\t\r\n])(?=(?:'\u2060)*["\0]*[=+\-@＝＋－＠])/g;
 const MARKED_INNER_FORMULA = new RegExp(INNER_FORMULA.source + INNER_MARK, 'g');
 
+/** Begins a line of an export that would be read as a header, or that begins with this mark itself. */
+export const ROW_MARK = INNER_MARK;
+
 /** Marks text that a spreadsheet would run, and text that would be read as something else. `unmark` undoes it. */
 export function mark(given: string): string {
   const text = given.replace(INNER_FORMULA, INNER_MARK);

@@ -1,8 +1,8 @@
 import { parse } from 'csv-parse/sync';
 
+import { columnFor, type NameMap } from '../csv/column-names.js';
 import type { Column } from '../csv/columns.js';
 import { headerOf } from '../csv/csv-text.js';
-import { unmark } from '../csv/formulas.js';
 import { EXIT, Failure } from '../failure.js';
 
 /** How the columns of a file map to the columns of a table. */
@@ -14,8 +14,6 @@ export interface Header {
   readonly columns: readonly (Column | undefined)[];
   /** Whether there is a space after each separator, which then belongs to no value. */
   readonly isPadded: boolean;
-  /** Whether the file begins as an export of the table does. */
-  readonly isExport?: boolean;
   /** Why the columns do not fit the table, with the remedies. */
   readonly problem?: string;
 }
@@ -24,8 +22,7 @@ export interface HeaderOptions {
   readonly separator?: string | undefined;
   /** The fields of the columns, in a file without a header. */
   readonly columns?: readonly string[] | undefined;
-  /** The field of a column, by its name in the file; an empty one leaves the column out. */
-  readonly map: ReadonlyMap<string, string>;
+  readonly map: NameMap;
 }
 
 const SEPARATORS = [',', ';', '\t', '|'];
@@ -34,10 +31,10 @@ const RECORDS_SEARCHED = 50;
 
 /** Finds the header, which may have a title above it, and with it the separator. */
 export function findHeader(beginning: string, table: readonly Column[], options: HeaderOptions, name: string): Header {
-  // Nothing is guessed in an export: its rows can look like a header, and its names like anything else.
+  // The header of an export is not searched for: its names can look like anything else.
   const isDefault = options.columns === undefined && options.map.size === 0 && (options.separator ?? ',') === ',';
   if (isDefault && beginning.startsWith(headerOf(table)))
-    return { separator: ',', skipped: 1, columns: table, isPadded: false, isExport: true };
+    return { separator: ',', skipped: 1, columns: table, isPadded: false };
   // Excel takes the separator from a first line of this form.
   const hint = /^sep=(.)\r?\n?$/m.exec(beginning.split(/(?<=\n|\r(?!\n))/, 1)[0]!)?.[1];
   const separators = options.separator === undefined ? (hint === undefined ? SEPARATORS : [hint]) : [options.separator];
@@ -62,21 +59,6 @@ export function findHeader(beginning: string, table: readonly Column[], options:
 function isHeader(columns: Header['columns'], table: readonly Column[]): boolean {
   const named = table.filter((column) => columns.includes(column));
   return named.length > 1 || table.every((column) => !column.isRequired || named.includes(column));
-}
-
-/** The columns of a record that has the names of several columns: of all that rows need, or without other text. */
-export function namedColumns(
-  cells: readonly string[],
-  table: readonly Column[],
-  map: HeaderOptions['map'],
-): Header['columns'] | undefined {
-  // This runs for every row, and looking up a name is slow.
-  if (cells.slice(0, 2).every((cell) => columnFor(cell, table, map) === undefined)) return undefined;
-  const found = cells.map((cell) => columnFor(cell, table, map));
-  const hasOnlyNames = cells.every((cell, i) => found[i] !== undefined || cell.trim() === '');
-  const hasRequired = table.every((column) => !column.isRequired || found.includes(column));
-  if (table.filter((column) => found.includes(column)).length < 2 || !(hasOnlyNames || hasRequired)) return undefined;
-  return found.map((column) => (column === 'left out' ? undefined : column));
 }
 
 interface Candidate extends Header {
@@ -122,11 +104,27 @@ function headersIn(
       .filter((cell, at) => columns[at] === undefined && cell.trim() !== '')
       .map((cell) => cell.trim());
     const isPadded = cells.length > 1 && cells.slice(1).every((cell) => cell.startsWith(' '));
-    const found = columns.map((column) => (column === 'left out' ? undefined : column));
-    return [
-      { separator, skipped: i + 1, columns: found, isPadded, matches: known.length, width: cells.length, unknown },
-    ];
+    const width = widthOf(cells, records.slice(i + 1, i + RECORDS_SEARCHED));
+    const found = columns.slice(0, width).map((column) => (column === 'left out' ? undefined : column));
+    return [{ separator, skipped: i + 1, columns: found, isPadded, matches: known.length, width, unknown }];
   });
+}
+
+/** The number of columns of a header. Empty cells at its end count only if most rows have those cells, too. */
+function widthOf(cells: readonly string[], below: readonly (readonly string[])[]): number {
+  const rows = below.filter((row) => row.some((cell) => cell !== ''));
+  if (rows.filter((row) => row.length >= cells.length).length > rows.length / 2) return cells.length;
+  return cells.findLastIndex((cell) => cell.trim() !== '') + 1;
+}
+
+/**
+ * Whether a line above the header is a title: one value, or a label that ends with a colon, or a label with values for
+ * at most half of the other columns. Unlike most keys, such a label has no digit in its first word.
+ */
+export function isTitle(cells: readonly string[], { columns }: Header): boolean {
+  const [label = '', ...values] = cells.map((cell) => cell.trim()).filter((cell) => cell !== '');
+  if (values.length === 0 || label.endsWith(':')) return true;
+  return !/^\S*\d/.test(label) && values.length <= (columns.length - 1) / 2;
 }
 
 function withoutHeader(
@@ -145,34 +143,6 @@ function withoutHeader(
   });
   const matches = records.filter((cells) => cells.length === names.length).length;
   return { separator, skipped: 0, columns, isPadded: false, matches, width: names.length, unknown: [] };
-}
-
-function columnFor(cell: string, table: readonly Column[], map: HeaderOptions['map']): Column | 'left out' | undefined {
-  const text = unmark(cell.trim());
-  const mapped = map.get(text);
-  if (mapped === '') return 'left out';
-  const name = mapped ?? text;
-  const exact = table.find((column) => column.name === name);
-  if (exact !== undefined || name === '') return exact;
-  const simple = simplified(name);
-  const similar = table.filter((column) => simpleNameOf(column) === simple);
-  return similar.length === 1 ? similar[0] : undefined;
-}
-
-const simpleNames = new WeakMap<Column, string>();
-
-function simpleNameOf(column: Column): string {
-  if (!simpleNames.has(column)) simpleNames.set(column, simplified(column.name));
-  return simpleNames.get(column)!;
-}
-
-/** People write `Due date` for the field `dueDate`. */
-function simplified(name: string): string {
-  const letters = name
-    .normalize('NFKC')
-    .toLowerCase()
-    .replace(/[^\p{L}\p{N}]/gu, '');
-  return letters === '' ? name : letters;
 }
 
 function problemsOf({ columns, unknown }: Candidate, table: readonly Column[]): readonly string[] {

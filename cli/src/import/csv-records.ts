@@ -39,6 +39,11 @@ export interface RecordOptions {
   readonly skipsSpaces: boolean;
 }
 
+/** Four times the columns of a spreadsheet. */
+const CELLS_MAX = 2 ** 16;
+/** More than the streams buffer, so the library has read all earlier lines when a line has grown this long. */
+const LONG_LINE = 2 ** 20;
+
 /** The records of a file. @param findsSpaces whether to return `SpacedCell`s @throws `Failure` with the line */
 export async function* recordsIn(
   file: InputFile,
@@ -51,12 +56,15 @@ export async function* recordsIn(
   const parser = parse({ ...csvOptions(options.separator), ...own, ...(findsSpaces && { cast }) });
   // Problems queue up behind the records, whose lines are counted here. The library has only this one left to report.
   parser.on('skip', () => parser.push('has a quote that is never closed'));
-  // The library's own limit does not count separators.
+  // The library's own limit does not count separators, and its types lack the record that it is reading.
+  const { state } = parser as unknown as { state: { record: readonly Cell[] } };
   async function* limitedText(): AsyncGenerator<string> {
     let records = 0;
     let length = 0;
-    for await (const piece of file.text()) {
+    for await (const piece of readAhead(file.text(), options.lengthMax)) {
+      if (piece === undefined) return void parser.push(tooLong(options.lengthMax));
       yield piece;
+      if (state.record.length > CELLS_MAX) return void parser.push(`has more than ${CELLS_MAX} cells`);
       length = parser.info.records === records ? length + piece.length : 0;
       records = parser.info.records;
       if (length > options.lengthMax) return void parser.push(`${tooLong(options.lengthMax)}, or an open quote`);
@@ -72,6 +80,19 @@ export async function* recordsIn(
     yield { cells, line, lastLine, hasStrayQuote: hasStrayQuote(cells, raw) };
     line = lastLine + 1;
   }
+}
+
+/** Holds a long line back until it ends, since parsing is slow. Yields undefined in place of one that is too long. */
+async function* readAhead(text: AsyncIterable<string>, lengthMax: number): AsyncGenerator<string | undefined> {
+  const held: string[] = [];
+  let length = 0;
+  for await (const piece of text) {
+    held.push(piece);
+    length = piece.includes('\n') || piece.includes('\r') ? 0 : length + piece.length;
+    if (length > lengthMax) return yield undefined;
+    if (length <= LONG_LINE) yield* held.splice(0);
+  }
+  yield* held;
 }
 
 /** For a problem that leaves the following rows in doubt, so that `--skip-refused` cannot help. */

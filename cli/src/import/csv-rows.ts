@@ -1,10 +1,12 @@
+import { namedColumns } from '../csv/column-names.js';
 import { columnsOf, readingOf, type CellStyle, type Column } from '../csv/columns.js';
+import { ROW_MARK } from '../csv/formulas.js';
 import { decimalMarkOf, isAmbiguous } from '../csv/numbers.js';
 import { EXIT, Failure } from '../failure.js';
 import { ValueProblem } from '../output/json-values.js';
 import type { TableSchema } from '../data/schema.js';
 import { optionsAdvice } from './advice.js';
-import { findHeader, namedColumns, type Header, type HeaderOptions } from './csv-header.js';
+import { findHeader, isTitle, type Header, type HeaderOptions } from './csv-header.js';
 import { invalidCsv, recordsIn, textOf, type Cell, type CsvRecord } from './csv-records.js';
 import { beginningOf, type InputFile } from './input-file.js';
 import type { InputRow } from './input-rows.js';
@@ -13,6 +15,8 @@ export interface CsvStyle extends Omit<CellStyle, 'separator'>, HeaderOptions {
   /** Whether spaces at the ends of a text belong to it. */
   readonly spaces?: 'keep' | 'trim' | undefined;
   readonly lengthMax: number;
+  /** Is called with each line that is skipped as a title. */
+  readonly onTitle?: ((line: number) => void) | undefined;
 }
 
 /** Enough for a title, a header and a few rows. */
@@ -56,19 +60,25 @@ async function* rowsIn(
     let index = 0;
     for await (const record of recordsIn(file, options, hasQuotes)) {
       if (++index <= done) continue;
-      const { cells, line, lastLine, hasStrayQuote } = record;
+      const { line, lastLine, hasStrayQuote } = record;
+      const first = textOf(record.cells[0]!);
+      const isMarked = first.startsWith(ROW_MARK);
+      const cells = isMarked ? record.cells.with(0, first.slice(ROW_MARK.length)) : record.cells;
       if (hasStrayQuote && lastLine > line) throw invalidCsv(file, line, STRAY_QUOTE);
       if (index > header.skipped && !hasQuotes && reader.needsQuotes(cells)) break;
       done = index;
-      if (index < header.skipped && reader.couldBeRow(cells))
-        yield { line, problem: 'could be a row, but is above the header: move it below, or remove it' };
-      if (index <= header.skipped || reader.isBlank(cells)) continue;
+      if (index === header.skipped || reader.isBlank(cells)) continue;
+      if (index < header.skipped) {
+        if (isTitle(cells.map(textOf), header)) style.onTitle?.(line);
+        else yield { line, problem: 'could be a row, but is above the header: move it below, or remove it' };
+        continue;
+      }
       if (reader.needsSurvey(cells)) reader.survey = await surveyOf(recordsIn(file, options), header);
-      const names = header.isExport === true ? undefined : namedColumns(cells.map(textOf), table, style.map);
+      const names = isMarked ? undefined : namedColumns(cells.map(textOf), table, style.map);
       if (names?.some((column, i) => i < header.columns.length && column !== header.columns[i]) === true)
         throw invalidCsv(file, line, 'is a second header, with other columns: import each part as a file of its own');
       if (names !== undefined) yield { line, problem: 'is a second header: remove it' };
-      else yield hasStrayQuote ? { line, problem: STRAY_QUOTE } : reader.rowOf(record);
+      else yield hasStrayQuote ? { line, problem: STRAY_QUOTE } : reader.rowOf(cells, record);
     }
     if (index === done) return;
   }
@@ -130,15 +140,6 @@ class RowReader {
     return record.length > this.#columns.length || record.some((cell, i) => this.#isAmbiguous(textOf(cell), i));
   }
 
-  /** Whether a record above the header is more than a title: it has several values, and each fits its column. */
-  couldBeRow(record: readonly Cell[]): boolean {
-    const filled = record.filter((cell) => textOf(cell).trim() !== '');
-    if (record.length !== this.#columns.length || filled.length < 2) return false;
-    return this.#read(record, { ...this.#style, firstDates: undefined }).problems.every(
-      ({ needs }) => needs.length > 0,
-    );
-  }
-
   /** Whether a record is blank. Quoted spaces count as text, which can be a key. */
   isBlank(record: readonly Cell[]): boolean {
     return record.every((cell, i) => {
@@ -147,7 +148,7 @@ class RowReader {
     });
   }
 
-  rowOf({ cells, line, lastLine }: CsvRecord): InputRow {
+  rowOf(cells: readonly Cell[], { line, lastLine }: CsvRecord): InputRow {
     const width = this.#columns.length;
     const isPadded =
       cells.length === this.survey?.width && cells.slice(width).every((cell) => textOf(cell).trim() === '');
@@ -158,13 +159,14 @@ class RowReader {
         problem: `has ${cells.length} ${cells.length === 1 ? 'cell' : 'cells'}, and the header ${width}${end}`,
       };
     }
-    const { row, problems } = this.#read(cells, this.#style);
+    const { row, problems } = this.#read(cells);
     if (problems.length === 0) return { line, row };
     const problem = problems.map(({ path, message }) => `${path} ${message}`).join('. ');
     return { line, problem, needs: problems.flatMap(({ needs }) => needs) };
   }
 
-  #read(record: readonly Cell[], given: CellStyle) {
+  #read(record: readonly Cell[]) {
+    const given = this.#style;
     const row: Record<string, unknown> = {};
     const problems: ValueProblem[] = [];
     for (const [i, column] of this.#columns.entries()) {

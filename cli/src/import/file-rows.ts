@@ -14,10 +14,11 @@ export async function rowsOf(
   table: TableSchema,
   options: ReadingOptions,
   rowBytesMax?: number,
+  onTitle?: (line: number) => void,
 ): Promise<AsyncIterable<InputRow>> {
   if ('bytes' in file) return avroRows(file, table, options);
   const { format = await formatOf(file) } = options;
-  const style = { ...options, lengthMax: lineLengthMax(rowBytesMax), firstDates: new Map() };
+  const style = { ...options, lengthMax: lineLengthMax(rowBytesMax), firstDates: new Map(), onTitle };
   if (format === 'json' || format === 'ndjson') return jsonRows(file, table, style);
   return csvRows(file, table, format === 'tsv' ? { separator: '\t', ...style } : style);
 }

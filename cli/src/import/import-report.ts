@@ -16,17 +16,23 @@ export interface ImportReport {
   readonly refusals: readonly Refusal[];
   /** The options that the refused rows need. */
   readonly needs: ReadonlySet<string>;
+  /** The lines above the header that were skipped. */
+  readonly titleLines: readonly number[];
   readonly dryRun: boolean;
 }
 
 /** Prints a report. Fails if rows were refused. */
 export async function printReport(terminal: Terminal, report: ImportReport, isJson: boolean): Promise<void> {
-  const { table, rows, counts, dryRun } = report;
+  const { table, rows, counts, titleLines, dryRun } = report;
   const refusals = report.refusals.toSorted((a, b) => a.line - b.line);
   const refused = refusals.length;
+  const hasTitle = titleLines.length > 0;
+  const title = hasTitle ? [`skipped as a title: line ${titleLines.join(', line ')}`] : [];
   const lines = isJson
-    ? [...refusals, { table, rows, ...counts, refused, dryRun }].map((one) => JSON.stringify(one))
-    : [...refusalLines(refusals), ...(counts === undefined ? [] : [summaryOf(table, counts, dryRun)])];
+    ? [...refusals, { table, rows, ...counts, refused, ...(hasTitle && { titleLines }), dryRun }].map((one) =>
+        JSON.stringify(one),
+      )
+    : [...title, ...refusalLines(refusals), ...(counts === undefined ? [] : [summaryOf(table, counts, dryRun)])];
   await terminal.write(`${lines.join('\n')}\n`);
   if (refused === 0) return;
   const end = counts === undefined ? ', so nothing was imported: correct them, or add --skip-refused' : '';

@@ -1,5 +1,5 @@
 import { columnsOf } from '../csv/columns.js';
-import { csvOf, headerOf, plainLine } from '../csv/csv-text.js';
+import { csvOf, headerOf, markRow, plainLine } from '../csv/csv-text.js';
 import type { Row, TableSchema } from '../data/schema.js';
 import { JsonValues } from './json-values.js';
 import { LineWriter, type Terminal } from './terminal.js';
@@ -18,9 +18,10 @@ export function writeTable(terminal: Terminal, table: TableSchema, rows: Iterabl
 async function writeCsv(terminal: Terminal, table: TableSchema, rows: Iterable<Row>): Promise<void> {
   const columns = columnsOf(table);
   await terminal.write(headerOf(columns));
-  let lines: string[][] = [];
+  let lines: (readonly string[])[] = [];
   for (const row of rows) {
-    lines.push(columns.map((column) => column.write(fieldOf(row, column.name))));
+    const cells = columns.map((column) => column.write(fieldOf(row, column.name)));
+    lines.push(markRow(cells, columns));
     if (lines.length < ROWS_AT_ONCE) continue;
     await terminal.write(csvOf(lines));
     lines = [];
