@@ -72,6 +72,8 @@ export interface FoldSource {
   readonly table: string;
   /** The fields with those values, apart from the primary key. Undefined if they can be any. */
   readonly fields?: readonly string[];
+  /** Pairs of a field of the source and a field of the fold that shows it. Set for the result of `groupBy`. */
+  readonly shownAs?: readonly (readonly [source: string, own: string])[];
 }
 
 /** The whole rows of another table that a table's rows contain. */

@@ -1,4 +1,4 @@
-// A default in a schema applies to writes, and never to stored rows. memoir looks it up only to explain a refusal.
+// A default in a schema applies to writes, and never to stored rows. memoir computes it only to explain a refusal.
 
 import { MemoirError } from '../../platform/errors.js';
 import { errorWithHint } from '../../platform/hints.js';
@@ -13,6 +13,9 @@ import type { ZodNode } from './zod.js';
 
 /** Computes a default, which may call a function of the program. Undefined if it may not be a valid stored value. */
 type Default = () => unknown;
+
+/** A branch of the `json` of an ArkType schema. It has `in` if it is a morph. */
+type ArkNode = { readonly in?: ArkNode; readonly optional?: readonly { readonly key: string }[] };
 
 /** What a node of a schema says about defaults. */
 interface Described<N> {
@@ -29,19 +32,34 @@ interface Described<N> {
  * @param path names of fields; any name stands for the items of a list or a map
  */
 function schemaDefaultAt(schema: StandardSchema, path: readonly string[]): Default | undefined {
-  if ('_zod' in schema) return defaultAt(describeZod, schema as unknown as ZodNode, path);
-  return schema['~standard'].vendor === 'valibot' ? defaultAt(describeValibot, schema as never, path) : undefined;
+  const defaults = schemaDefaultsAt(schema, path) ?? [];
+  return defaults.includes(undefined) ? undefined : defaults[0];
 }
 
-function defaultAt<N>(describe: (node: N) => Described<N>, root: N, path: readonly string[]): Default | undefined {
+/** True if a schema has a default for a field of a row, or is of a library whose defaults cannot be looked up. */
+export function mayHaveDefault(schema: StandardSchema, field: string): boolean {
+  if (schema['~standard'].vendor !== 'arktype' || !('json' in schema))
+    return schemaDefaultsAt(schema, [field])?.some((one) => one !== undefined) ?? true;
+  const hasDefault = (node: ArkNode): boolean =>
+    (node.in ?? node).optional?.some((one) => one.key === field && 'default' in one) === true;
+  return [schema.json as ArkNode | ArkNode[]].flat().some(hasDefault);
+}
+
+/** For each member of a union that has the field, its default. Undefined for other libraries than Zod and Valibot. */
+function schemaDefaultsAt(schema: StandardSchema, path: readonly string[]): (Default | undefined)[] | undefined {
+  if ('_zod' in schema) return defaultsAt(describeZod, schema as unknown as ZodNode, path);
+  const isValibot = schema['~standard'].vendor === 'valibot' && 'type' in schema;
+  return isValibot ? defaultsAt(describeValibot, schema as never, path) : undefined;
+}
+
+function defaultsAt<N>(describe: (node: N) => Described<N>, root: N, path: readonly string[]): (Default | undefined)[] {
   const unwrap = (node: N): Described<N>[] => {
     const own = describe(node);
     return [own, ...(own.inner ?? []).flatMap((inner) => (inner === undefined ? [] : unwrap(inner)))];
   };
   let nodes = [root];
   for (const name of path) nodes = nodes.flatMap(unwrap).flatMap(({ part }) => part?.(name) ?? []);
-  const defaults = nodes.map((node) => unwrap(node).find((one) => one.default !== undefined)?.default);
-  return defaults.includes(undefined) ? undefined : defaults[0];
+  return nodes.map((node) => unwrap(node).find((one) => one.default !== undefined)?.default);
 }
 
 function describeZod({ _zod: { def } }: ZodNode): Described<ZodNode> {

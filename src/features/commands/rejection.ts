@@ -63,7 +63,7 @@ const HANDLER_MISTAKES: ReadonlyMap<string, string> = new Map([
   ['MissingValue', 'wrote a row without a value for an index'],
   ['KeyInvalid', 'used an invalid key'],
   ['KeyChanged', 'changed a primary key'],
-  ['HiddenFieldRemoved', 'replaced a row with one that lacks a hidden field'],
+  ['HiddenFieldRemoved', 'wrote a whole row without the stored value of a hidden field'],
   ['EventInvalid', 'emitted an invalid event'],
   ['CommandFailed', 'threw an error'],
 ]);

@@ -22,8 +22,8 @@ export function checkPath(option: string, shape: Shape, path: FieldPath): void {
   throw invalid(option, `the input has no field ${show(path.join('.'))}. ${advice}`);
 }
 
-/** True if data of a shape can have a field. */
-export function hasPath(root: Shape, path: FieldPath): boolean {
+/** True if data of a shape can have a field. @param inPlain whether a value of any type counts as having it */
+export function hasPath(root: Shape, path: FieldPath, inPlain = false): boolean {
   const named = namedShapes(root);
   let shapes = new Set([root]);
   for (const name of path) {
@@ -31,6 +31,7 @@ export function hasPath(root: Shape, path: FieldPath): boolean {
     // The loop also visits what it adds.
     for (const one of shapes) {
       const shape = dereference(one, named);
+      if (inPlain && shape.kind === 'plain') return true;
       for (const other of itemsAndBranches(shape)) shapes.add(other);
       for (const field of fieldsNamed(shape, name)) inner.add(field);
     }

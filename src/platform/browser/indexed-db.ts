@@ -129,10 +129,10 @@ export class IndexedDb<V> {
     }
   }
 
-  /** True if the database exists. Returns false if the browser cannot list its databases. */
-  static async exists(name: string): Promise<boolean> {
+  /** The names of all databases. Empty if the browser cannot list them. */
+  static async names(): Promise<readonly string[]> {
     const all = await host.indexedDB?.databases?.().catch(() => undefined);
-    return all?.some((one) => one.name === name) === true;
+    return all?.flatMap(({ name }) => name ?? []) ?? [];
   }
 
   /** Opens a database, and creates it with these object stores if it is new. */

@@ -1,18 +1,20 @@
-// A user who saves a row as they have read it would erase the fields that are hidden from them. So while the handler of
-// a served command runs, `put` and `insert` refuse to replace a row with one that lacks such a field. `update` is not
-// checked: it starts from the stored row.
+// A user who saves a row as they have read it would erase the fields that are hidden from them, or reset them to their
+// defaults. So while the handler of a served command runs, a write of a whole row may not remove such a field, nor
+// change it if it has a default. The default is never computed: one such as `Date.now` differs between nodes.
 
 import type { Row } from '../../codecs/definitions/index-definition.js';
+import { mayHaveDefault } from '../../codecs/standard-schema/schema-defaults.js';
+import { equalPlain } from '../../codecs/values/equality.js';
 import { getOwn } from '../../codecs/values/plain-data.js';
 import type { TableState } from '../../engine/tables/table-state.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { WriteContext } from './write-context.js';
 
 /**
- * @param given the row before the schema has added its defaults, which would overwrite the stored values
+ * @param given the row before the table's schema has added its defaults
  * @throws `HiddenFieldRemoved`
  */
-export function refuseRemovedFields(
+export function refuseLostFields(
   { engine, hidden, lateWrites }: WriteContext,
   table: TableState,
   slot: number,
@@ -20,14 +22,29 @@ export function refuseRemovedFields(
 ): void {
   if (slot < 0) return;
   const { fields } = hidden!;
+  const { schema } = table.definition;
   const since = Math.max(hidden!.since, lateWrites?.endFor(table.name) ?? 0);
   const replaced = table.rows.at(slot) ?? engine.rowBeforeWrite(table, slot, since);
   if (replaced === undefined) return;
   for (const [name, path] of fields) {
-    if (name !== table.name || getOwn(replaced, path) === undefined || getOwn(given, path) !== undefined) continue;
+    const stored = name === table.name ? getOwn(replaced, path) : undefined;
+    const value = getOwn(given, path);
+    if (stored === undefined || equalPlain(stored, value)) continue;
+    if (value !== undefined && (schema === undefined || !mayHaveDefault(schema, path))) continue;
     const message =
-      `a command would replace a row of ${name} with one that lacks ${path}, which is hidden from its user. ` +
-      `To keep the field, call update(key, fields). To remove it, call update(key, ({ ${path}, ...rest }) => rest)`;
+      `a command would write a whole row of ${name} without the stored value of ${path}, which is hidden from its ` +
+      `user. To keep the value, call update(key, fields) without ${path}. To change or remove it, call ` +
+      `update(key, (row) => ({ ...row, ${path} })) or update(key, ({ ${path}, ...rest }) => rest)`;
     throw new MemoirError('HiddenFieldRemoved', message, { table: name, path });
   }
+}
+
+/** True if a patch has a field of the primary key, or all other fields of the stored row that the user sees. */
+export function isWholeRow({ hidden }: WriteContext, table: TableState, stored: Row, patch: Row): boolean {
+  const { primaryKey } = table.definition;
+  const isPatched = (field: string): boolean => Object.hasOwn(patch, field);
+  const isHidden = (field: string): boolean =>
+    hidden!.fields.some(([name, one]) => name === table.name && one === field);
+  const visible = Object.keys(stored).filter((field) => !primaryKey.includes(field) && !isHidden(field));
+  return primaryKey.some(isPatched) || (visible.length > 0 && visible.every(isPatched));
 }

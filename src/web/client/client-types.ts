@@ -228,7 +228,7 @@ export interface Client<S extends Tables, C> extends Disposable {
   reconnect(): void;
   /**
    * Ends all live queries and closes the connection.
-   * @param options `forget: true` also deletes the data saved in IndexedDB, for example at logout
+   * @param options `forget: true` also deletes the user's data under the name `storage`, for all stores, as at a logout
    * @throws (rejects) `LogRefused` if that data is not deleted within two seconds
    */
   close(options?: { readonly forget?: boolean }): Promise<void>;

@@ -238,7 +238,7 @@ export class SyncedClient {
     const { storage: name, user, store, onUnassigned } = options;
     if (name === undefined || (isRelativeOnServer(options) && !('indexedDB' in globalThis))) return undefined;
     const id = String(user.id);
-    return new ClientStorage(store === undefined ? name : [name, store], id, {
+    return new ClientStorage(name, store, id, {
       unnamed: store === undefined ? undefined : new UnnamedStorage(name, store, id, onUnassigned, this.#warn),
       queue: this.#queue,
       source: this.#replica,

@@ -6,14 +6,16 @@
 // - Nothing waits for the database longer than two seconds. Its writes still happen, in order, if it answers later.
 // - The name, the version and the object stores never change, so every release finds what the others have stored.
 
-import { answerTo, IndexedDb, MemoirError, messageOf, settlesWithin, type ObjectStores } from '../../../core/facade.js';
+import { answerTo, IndexedDb, MemoirError, messageOf, settlesWithin } from '../../../core/facade.js';
 import { rejectionOf, type CommandQueue, type QueuedCommand } from '../queue/command-queue.js';
 import { idOfRow, type ServerRows } from '../local/local-store.js';
+import { clearDatabase, deleteDatabase, deleteDatabases } from './delete-databases.js';
 import { RepeatedJob } from './repeated-job.js';
 import { includes } from '../local/server-state.js';
 import { SharedQueue } from './shared-queue.js';
 import {
   databaseName,
+  isDatabaseOf,
   isDeleted,
   lockOfTab,
   NAMES,
@@ -46,6 +48,7 @@ export class ClientStorage {
   /** Resolves when the stored rows and commands were read, or the database has not answered in time. */
   readonly opened: Promise<void>;
   readonly #name: string;
+  readonly #isOfUser: (database: string) => boolean;
   readonly #parts: StorageParts;
   readonly #opening: Promise<void>;
   readonly #lock = new LockHolder();
@@ -65,8 +68,9 @@ export class ClientStorage {
   #isStalled = false;
   #isClosed = false;
 
-  constructor(name: string | readonly [storage: string, store: string], user: string, parts: StorageParts) {
-    this.#name = databaseName(name, user);
+  constructor(storage: string, store: string | undefined, user: string, parts: StorageParts) {
+    this.#name = databaseName(store === undefined ? storage : [storage, store], user);
+    this.#isOfUser = (database) => isDatabaseOf(database, storage, user);
     this.#parts = parts;
     this.#opening = this.#open().catch((error: unknown) => {
       this.#stop();
@@ -125,20 +129,15 @@ export class ClientStorage {
   }
 
   /**
-   * Deletes the database. It asks for that at once, so the page need not go on running.
+   * Deletes the user's databases of all stores. It asks for its own at once, so that needs no running page.
    *
    * @throws (rejects) `LogRefused` if the data are not gone in time
    */
   async forget(): Promise<void> {
-    // Clear, then delete: another tab can block the deletion for long, but would refill a merely cleared database.
-    const clear = (stores: ObjectStores<StoredContent>) => NAMES.map((name) => stores[name].clear());
-    const cleared = this.#database?.transact('readwrite', clear);
+    const cleared = this.#database && clearDatabase(this.#database);
     this.#stop();
-    const deleted = IndexedDb.delete(this.#name);
-    const gone = Promise.any([cleared ?? deleted, deleted]);
-    if (await settlesWithin(WAIT_MS, Promise.allSettled([gone, deleted]))) return deleted;
-    if (!(await settlesWithin(0, gone)))
-      throw new MemoirError('LogRefused', 'IndexedDB is busy, so the data are not deleted yet: call close again');
+    const isOther = (name: string): boolean => name !== this.#name && this.#isOfUser(name);
+    await Promise.all([deleteDatabase(this.#name, cleared), deleteDatabases(isOther)]);
   }
 
   #stop(): void {

@@ -20,6 +20,12 @@ export function databaseName(name: string | readonly [storage: string, store: st
   return `memoir.client.${JSON.stringify([name, user])}`;
 }
 
+/** True for the results of `databaseName` with this storage and user, with any store or none. */
+export function isDatabaseOf(name: string, storage: string, user: string): boolean {
+  const hasStorage = name.startsWith(`memoir.client.[[${JSON.stringify(storage)},`);
+  return name === databaseName(storage, user) || (hasStorage && name.endsWith(`],${JSON.stringify(user)}]`));
+}
+
 /** The name of the lock that a tab holds while it is open. */
 export function lockOfTab(database: string, client: string): string {
   return `${database}.${client}`;

@@ -77,7 +77,7 @@ export class UnnamedStorage {
 
   /** Returns undefined if there is no such database. */
   async #transact<A>(work: (stores: ObjectStores<StoredContent>) => A | Promise<A>): Promise<A | undefined> {
-    if (!(await IndexedDb.exists(this.#name))) return undefined;
+    if (!(await IndexedDb.names()).includes(this.#name)) return undefined;
     const database = await IndexedDb.open<StoredContent>(this.#name, NAMES);
     return database.transact('readwrite', work).finally(() => database.close());
   }

@@ -35,11 +35,12 @@ export interface AccessRule<S extends Tables, N extends keyof S, U extends User 
    * The type of a row includes its hidden fields. Make them optional in the schema, so that the compiler asks for a
    * check.
    *
-   * A command fails with `HiddenFieldRemoved` if it replaces a row, by `put` or by `delete` and `insert`, with one that
-   * lacks a stored field which is hidden from its user. Use `update`, whose callback can also remove such a field.
+   * A command fails with `HiddenFieldRemoved` if it writes a whole row, with `put` for example, that removes a field
+   * which is hidden from its user, or changes one that has a default. The callback of `update` can do both.
    *
    * The table of a `topN`, `groupBy` or `join` does not inherit the rules of its sources. If it may show their hidden
-   * fields, `serve` requires its own `hide`, which can be `[]`.
+   * fields, `serve` requires its own `hide`. A constant list must be `[]`, or have all fields of a `topN` or `groupBy`
+   * that show them.
    *
    * A `topN` nests the rows of its source. Name such a field as `row.cost`. The fields of `by` cannot be hidden, and
    * `rank` still tells the order of the index. A nested row alone cannot be told from a row of the source, so

@@ -28,7 +28,13 @@ import type { AnyServeOptions } from '../options.js';
 import type { ServerParts } from '../route.js';
 import { checkFields } from './check-fields.js';
 import { fieldNames, NOTHING_HIDDEN, pathOf, type Hidden } from './nested-fields.js';
-import { invalidRule, refuseHiddenCopies, refuseNull, warnOfMissingRule } from './rule-mistakes.js';
+import {
+  invalidRule,
+  refuseHiddenCopies,
+  refuseIncompleteHide,
+  refuseNull,
+  warnOfMissingRule,
+} from './rule-mistakes.js';
 
 export type Row = Readonly<Record<string, unknown>>;
 
@@ -108,6 +114,7 @@ export class Policy {
     for (const [name, rule] of Object.entries(access))
       this.#compile(name, isFunction(rule!.read) || rule!.read, isFunction(rule!.hide) ? [] : (rule!.hide ?? []));
     refuseHiddenCopies(access, this.allTables);
+    refuseIncompleteHide(access, this.allTables);
   }
 
   get eventTypes(): readonly string[] {

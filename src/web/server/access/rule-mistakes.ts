@@ -63,6 +63,33 @@ export function refuseHiddenCopies(
   }
 }
 
+/** Refuses a constant `hide` of a fold that lacks a field which is known to show a hidden one, unless it is empty. */
+export function refuseIncompleteHide(
+  access: NonNullable<AnyServeOptions['access']>,
+  tables: ReadonlyMap<string, TableDefinition>,
+): void {
+  const hiddenIn = (table: string): readonly string[] => {
+    const { hide = inheritedBy(table) } = access[table] ?? {};
+    return typeof hide === 'function' ? [] : hide;
+  };
+  const inheritedBy = (fold: string): readonly string[] => {
+    const { nests, foldedFrom = [] } = tables.get(fold) ?? {};
+    if (nests !== undefined) return hiddenIn(nests.table).map((field) => `${nests.field}.${field}`);
+    return foldedFrom.flatMap(({ table, shownAs = [] }) =>
+      shownAs.filter(([field]) => hiddenIn(table).includes(field)).map(([, own]) => own),
+    );
+  };
+  for (const [table, rule] of Object.entries(access)) {
+    const { read, hide = [] } = rule!;
+    if (read === false || typeof hide === 'function' || hide.length === 0) continue;
+    const isListed = (path: string): boolean => hide.some((one: string) => `${path}.`.startsWith(`${one}.`));
+    const missing = inheritedBy(table).filter((path) => !isListed(path));
+    if (missing.length === 0) continue;
+    const advice = 'Add them. If its readers may see them, as they must for `by`, write `hide: []` or a function';
+    throw ruleError(table, `hide: lacks ${JSON.stringify(missing)}, which show hidden fields of its source. ${advice}`);
+  }
+}
+
 /** Wraps `onError` to report only the first `RuleInvalid` per table: a faulty rule function fails in every request. */
 export function withoutRepeatedRuleErrors(onError: (error: unknown) => void): (error: unknown) => void {
   const reported = new Set<string | undefined>();

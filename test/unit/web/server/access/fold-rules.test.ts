@@ -13,7 +13,11 @@ const teams = table(z.object({ id: z.string(), budget: z.int() }), { primaryKey:
 const of = { deals };
 const sums = groupBy({ name: 'sums', of, by: 'team', measures: { n: sum('margin') }, indexes: { byN: ['n'] } });
 const values = groupBy({ name: 'values', of, by: 'team', measures: { n: sum('value') }, indexes: { byN: ['n'] } });
+const measures = { total: sum('value'), top: max('margin'), n: count() };
+const both = groupBy({ name: 'both', of, by: 'team', measures, indexes: { byN: ['n'] } });
 const projections = [
+  both,
+  topN({ name: 'bestBoth', of: { both: both.tables.both }, index: 'byN', n: 1 }),
   sums,
   values,
   topN({ name: 'best', of, index: 'byValue', n: 3 }),
@@ -63,6 +67,24 @@ describe('the rule of a built-in fold', () => {
     for (const rule of [open, { read: () => true }]) expect(serving({ ...access, [fold]: rule })).toThrow(refusal);
     for (const rule of [hiding([]), hiding(() => []), { read: false }])
       expect(serving({ ...access, [fold]: rule })).not.toThrow();
+  });
+
+  it.each([
+    ['best', ['row.value'], 'row.margin', { deals: hiding(['value', 'margin']) }],
+    ['both', ['total'], 'top', { deals: hiding(['value', 'margin']) }],
+    ['both', ['total', 'top'], 'team', { deals: hiding(['team']) }],
+    ['bestBoth', ['row.total'], 'row.top', { deals: hiding(['value', 'margin']) }],
+    ['bestBoth', ['row.total'], 'row.top', { both: hiding(['top']) }],
+  ])('of %s cannot hide %j without %s (%#)', (fold, listed, missing, access) => {
+    expect(serving({ ...access, [fold]: hiding(listed) })).toThrow(`access.${fold}.hide: lacks ["${missing}"]`);
+    const complete = missing === 'team' ? [] : [...listed, missing];
+    for (const rule of [hiding(complete), hiding([]), hiding(() => listed), { read: false, hide: listed }])
+      expect(serving({ ...access, [fold]: rule })).not.toThrow();
+  });
+
+  it('may hide the whole nested row, and is not compared with a function', () => {
+    expect(serving({ ...margin, best: hiding(['row']) })).not.toThrow();
+    expect(serving({ deals: hiding(() => ['margin']), best: hiding(['row.value']) })).not.toThrow();
   });
 
   it.each([

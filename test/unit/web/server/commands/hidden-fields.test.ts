@@ -1,9 +1,12 @@
+import { type } from 'arktype';
+import * as t from 'io-ts';
+import * as v from 'valibot';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import * as z from 'zod';
 
 import { commandOn } from '../../../../../src/entries/commands.js';
 import { createFsm, openNode } from '../../../../../src/entries/fsm.js';
-import { createStore, projection, table } from '../../../../../src/entries/index.js';
+import { createStore, projection, table, withShape } from '../../../../../src/entries/index.js';
 import { queryOn } from '../../../../../src/entries/query.js';
 import { replay } from '../../../../../src/entries/replay.js';
 import { serve, sessionTables } from '../../../../../src/entries/server.js';
@@ -34,6 +37,7 @@ const commands = {
   clear: command(z.string(), (tx, id) => void tx.tickets.update(id, ({ cost: _cost, ...rest }) => rest), open),
   remove: command(z.string(), (tx, id) => tx.tickets.delete(id), open),
   offer: command(z.string(), (tx, id) => void tx.offers.put({ id }), open),
+  saveOffer: command(Offer, (tx, row) => void tx.offers.put(row), open),
 };
 const definitions = { tables: { tickets, offers, ...sessionTables() }, projections: [copied] };
 const [ada, boss] = [{ id: 'ada' }, { id: 'boss' }];
@@ -94,6 +98,13 @@ describe.each(Object.entries(deployments))('a served command on %s', (_title, st
     expect(await rows()).toEqual([edited]);
   });
 
+  it('cannot reset a hidden field to the default that its input has got', async () => {
+    const { run, handler } = await start();
+    await run('saveOffer', { id: 'o1', cost: COST }, boss);
+    await expect(run('saveOffer', { id: 'o1' })).rejects.toMatchObject(refusal);
+    expect(await handler.readAs(boss, queryOn({ offers })('offers'))).toMatchObject([{ cost: COST }]);
+  });
+
   it('can keep it, set it, clear it with update, and delete its row', async () => {
     const { run, rows, errors } = await start();
     await run('patch', edited);
@@ -105,6 +116,67 @@ describe.each(Object.entries(deployments))('a served command on %s', (_title, st
     await run('insert', edited);
     expect([await rows(), errors]).toEqual([[edited], []]);
   });
+});
+
+const Noted = z.object({ id: z.string(), title: z.string(), done: z.boolean(), cost: z.number().default(0) });
+const valibotFields = { id: v.string(), title: v.string(), done: v.boolean() };
+const arkFields = { id: 'string', title: 'string', done: 'boolean' } as const;
+const notedCodec = t.strict({ id: t.string, title: t.string, done: t.boolean, cost: t.number });
+const noted = { ...stored, done: false };
+
+/** Runs a handler as a user who does not see the cost of `noted`. Resolves to the new cost, or the error's code. */
+async function costAfter(
+  schema: object,
+  write: (rows: Record<'get' | 'put' | 'insert' | 'update' | 'delete', Function>) => unknown,
+): Promise<unknown> {
+  const tables = { tickets: table(schema as typeof Noted, { primaryKey: 'id' }) };
+  const store = createStore({ tables: { ...tables, ...sessionTables() } });
+  store.transact((tx) => tx.tickets.insert(noted));
+  const act = commandOn(tables).forUser()(z.null(), (tx) => void write(tx.tickets as never), { allow: true });
+  const options = { commands: { act }, access: { tickets: rule }, authenticate, onError() {} };
+  const handler = serve(store, options as never);
+  onTestFinished(() => handler.close());
+  return handler.run('act' as never, null as never, { user: ada }).then(
+    () => store.now().tickets.get('t1')!.cost,
+    ({ code }: { code: string }) => code,
+  );
+}
+
+describe.each([
+  ['Zod', Noted],
+  ['a function', Noted.extend({ cost: z.number().default(Math.random) })],
+  ['Valibot', v.object({ ...valibotFields, cost: v.optional(v.number(), 0) })],
+  ['ArkType', type({ ...arkFields, cost: 'number = 0' })],
+  ['a schema that cannot be read', withShape(Noted, notedCodec)],
+])('a hidden field with a default of %s', (_title, schema) => {
+  const reset = { ...noted, cost: 0 };
+
+  it('cannot be changed by a whole row', async () => {
+    const writes: Parameters<typeof costAfter>[1][] = [
+      (rows) => rows.put(reset),
+      (rows) => [rows.delete('t1'), rows.insert(reset)],
+      (rows) => rows.update('t1', reset),
+      (rows) => rows.update('t1', { id: 't1', cost: 0 }),
+      (rows) => rows.update('t1', { title: 'Jam', done: true, cost: 0 }),
+    ];
+    for (const write of writes) expect(await costAfter(schema, write)).toBe(refusal.code);
+  });
+
+  it('can be kept by a whole row, and changed by a smaller patch or a callback', async () => {
+    expect(await costAfter(schema, (rows) => rows.put({ ...rows.get('t1'), done: true }))).toBe(COST);
+    expect(await costAfter(schema, (rows) => rows.update('t1', { id: 't1', title: 'Jam', done: true }))).toBe(COST);
+    expect(await costAfter(schema, (rows) => rows.update('t1', { done: true, cost: 5 }))).toBe(5);
+    expect(await costAfter(schema, (rows) => rows.update('t1', () => reset))).toBe(0);
+  });
+});
+
+it.each([
+  ['Zod', Noted.extend({ cost: z.number(), done: z.boolean().default(false) })],
+  ['Valibot', v.object({ ...valibotFields, cost: v.number() })],
+  ['ArkType', type({ ...arkFields, done: 'boolean = false', 'cost?': 'number' })],
+  ['io-ts', notedCodec],
+])('lets a whole row change a hidden field of %s that has no default', async (_title, schema) => {
+  expect(await costAfter(schema, (rows) => rows.put({ ...noted, cost: 5 }))).toBe(5);
 });
 
 it('refuses to reset a hidden field to its default, unless the row has expired', async () => {

@@ -1,4 +1,6 @@
+import { type } from 'arktype';
 import * as t from 'io-ts';
+import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 
@@ -10,6 +12,8 @@ const commandsWith = (schema: object, options: object = {}) => ({
 });
 
 const text = z.string();
+const SignUp = z.object({ email: text, password: text });
+const same = <A>(value: A): A => value;
 const Login = t.strict({ token: t.string });
 const Numbered = t.strict({ number: t.string });
 const Tree: t.Mixed = t.recursion('Tree', () => t.strict({ token: t.string, children: t.array(Tree) }));
@@ -30,6 +34,9 @@ describe.each([
     [['pair.token'], t.strict({ pair: t.tuple([t.number, Login]) })],
     [['a.token', 'b.token'], t.strict({ a: Login, b: Login })],
     [['password.old', 'password.next'], z.object({ password: z.object({ old: text, next: text }) })],
+    [['tokens', 'recoveryCodes'], z.object({ tokens: z.array(text), recoveryCodes: z.array(z.int()) })],
+    [['credentials.key', 'secrets'], z.object({ credentials: z.object({ key: text }), secrets: z.array(text) })],
+    [['password'], SignUp.transform(same).pipe(SignUp)],
   ])('refuses a schema with %j until an option lists it', (paths, schema) => {
     const message = expect.stringContaining(JSON.stringify(paths)) as unknown;
     const refusal = expect.objectContaining({ code: 'DefinitionInvalid', path: 'commands.act', message }) as Error;
@@ -38,6 +45,26 @@ describe.each([
     for (const options of [{ omit: paths }, { recorded: paths }, { omit: true }, { omit: ['*'] }])
       start(commandsWith(schema, options));
     start(commandsWith(schema), false);
+  });
+
+  it.each([
+    ['password', SignUp.transform(same)],
+    ['password', SignUp.transform(same).transform(same).optional()],
+    ['password', v.pipe(v.object({ password: v.string() }), v.transform(same))],
+    ['password', type({ password: 'string' }).pipe(same)],
+    ['users.password', z.object({ users: z.array(SignUp.transform(same)) })],
+  ])('refuses %s before a transform (%#)', (path, schema) => {
+    expect(() => start(commandsWith(schema))).toThrow(`may record ["${path}"]`);
+    expect(() => start(commandsWith(schema, { omit: [path] }))).toThrow('`.pipe(schema)`');
+    for (const options of [{ recorded: [path] }, { omit: true }]) start(commandsWith(schema, options));
+  });
+
+  it('accepts a secret that is not in the declared output of a transform', () => {
+    const schemas = [
+      SignUp.transform(same).pipe(z.object({ email: text })),
+      type({ email: 'string', password: 'string' }).pipe(({ email }) => ({ email }), type({ email: 'string' })),
+    ];
+    for (const schema of schemas) expect(() => start(commandsWith(schema))).not.toThrow();
   });
 
   it('refuses a recursive schema until the recursive field is listed', () => {
