@@ -6,7 +6,7 @@ import { shapeOfInput } from '../recorded-commands/command-recorder.js';
 import { hasPath, itemsAndBranches, type FieldPath } from '../recorded-commands/omitted-fields.js';
 import type { AnyCommand, CommandRecordingOptions } from './command-types.js';
 
-/** Suffixes of field paths that suggest a secret, such as `newPassword`, `api_key` and `card.number`, or their plurals. */
+/** Suffixes of field paths that suggest a secret, in the singular, such as `newPassword` and `card.number`. */
 const SECRET_ENDS = [
   /pass(word|wd|phrase|code)s?([_-]?(confirm|confirmation|repeat|again|\d))?/,
   /secret|credential|(recovery|backup)[_-]?code/,

@@ -61,7 +61,7 @@ describe.each([
 
   it('accepts a secret that is not in the declared output of a transform', () => {
     const schemas = [
-      SignUp.transform(same).pipe(z.object({ email: text })),
+      SignUp.transform(({ email }) => ({ email })).pipe(z.object({ email: text })),
       type({ email: 'string', password: 'string' }).pipe(({ email }) => ({ email }), type({ email: 'string' })),
     ];
     for (const schema of schemas) expect(() => start(commandsWith(schema))).not.toThrow();
