@@ -192,7 +192,7 @@ it('refuses to reset a hidden field to its default, unless the row has expired',
 
 it('replaces a row that has expired with very many others', async () => {
   let now = 0;
-  await using store = createStore({ ...definitions, clock: () => now });
+  const store = createStore({ ...definitions, clock: () => now });
   const { run } = await setUp(store);
   store.transact((tx) => {
     for (let i = 0; i < 2000; i++) tx.offers.insert({ id: `o${i}`, cost: COST, until: 10_000 });
