@@ -7,6 +7,7 @@ import * as z from 'zod';
 import { event, openStore, table, timeline, type LogPlan } from '../../../src/entries/index.js';
 import type { AnyBatch } from '../../../src/log/batch.js';
 import type { Store } from '../../model/harness/store-types.js';
+import { eraseKeeping } from './erase-as-advised.js';
 
 const Row = z.object({ id: z.string(), n: z.number(), secret: z.string().optional() });
 const rows = (options = {}) => table(Row, { primaryKey: 'id', indexes: { byN: ['n'] }, ...options });
@@ -88,7 +89,7 @@ async function writePeriod(
   const key = `person ${store.head}`;
   for (const n of [1, 2]) await store.transact((tx) => tx['kept']!.put({ id: key, n, secret: `secret of ${key}` }));
   await Promise.all(transactions.map(transact));
-  if (erasure !== undefined) await store.erase({ table: 'kept', key }, erasure);
+  if (erasure !== undefined) await eraseKeeping(store, { table: 'kept', key }, erasure);
 }
 
 /** The batches of a stream up to the head, and the code of the error that has ended it earlier. */
