@@ -5,6 +5,7 @@ import type { ReadOnlyLog } from '../log/log.js';
 import { compactedError, inFutureError, offsetOf, type Position } from '../log/position.js';
 import type { View } from '../engine/views/view-types.js';
 import type { ConflictCheck } from '../engine/views/live/conflict-check.js';
+import { tablesOf } from '../engine/views/read-set.js';
 import type { ChangedKeys } from './changed-keys.js';
 import type { Committer } from './commit/committer.js';
 import type { TransactionHooks } from './transaction-hooks.js';
@@ -50,6 +51,20 @@ export interface ExpectationParts {
 export function checkExpectations(expected: unknown, parts: ExpectationParts): void {
   if (Array.isArray(expected)) for (const one of expected) checkOne(one, parts);
   else checkOne(expected, parts);
+}
+
+/** Makes a test of whether expectations may depend on some tables. That of a head depends on all. */
+export function mayDependOn(expected: unknown, { trackReads }: ExpectationParts) {
+  return (tables: ReadonlySet<string>): boolean => {
+    const depends = (one: Partial<QueryExpectation>): boolean =>
+      'query' in one ? tablesOf(trackReads(one.query).reads).some((name) => tables.has(name)) : !('stream' in one);
+    try {
+      return ([expected].flat() as object[]).some(depends);
+    } catch {
+      // A number, or a query that fails. `checkExpectations` reports its error, if that remains.
+      return true;
+    }
+  };
 }
 
 function checkOne(expected: unknown, parts: ExpectationParts): void {

@@ -28,9 +28,13 @@ export class LateWrites {
     this.#earlier = tx.housekeeping!;
   }
 
-  /** @param table undefined if any table may be used */
+  /** True if the writes must still be made before a table is used. @param table undefined for any table */
+  isDueFor(table?: string): boolean {
+    return this.#end === undefined && (table === undefined || this.#tables.affected.has(table));
+  }
+
   beforeUse(table?: string): void {
-    if (this.#end === undefined && (table === undefined || this.#tables.affected.has(table))) this.#run();
+    if (this.isDueFor(table)) this.#run();
   }
 
   /** A statement that fails also undoes the writes that its callback has caused. The body may still have the table. */

@@ -7,6 +7,9 @@ import type { RowHooks } from './writes/write-context.js';
 /** Writes further rows. Returns the given changes, followed by its own. */
 type DeriveHook<Tx> = (tx: Tx, changes: readonly AnyChange[]) => readonly AnyChange[];
 
+/** True if the `expect` of a transaction may depend on one of these tables. */
+type Expects = (tables: ReadonlySet<string>) => boolean;
+
 /** The extension points that have a list of hooks. Every other point has a single hook. */
 type ListPoint = 'storeEvents' | 'stamp';
 type SinglePoint = Exclude<keyof TransactionHooks<never>, ListPoint | 'set' | 'add'>;
@@ -20,7 +23,7 @@ type SinglePoint = Exclude<keyof TransactionHooks<never>, ListPoint | 'set' | 'a
  */
 export class TransactionHooks<Tx> {
   /** Runs first, except in a dry run, and may commit other transactions. Returns the time if it has read the clock. */
-  readonly beforeTransaction: ((body: unknown, hasExpectations: boolean) => number | undefined) | undefined;
+  readonly beforeTransaction: ((body: unknown, expects: Expects | undefined) => number | undefined) | undefined;
   /** Checks a further kind of `expect`. Returns false if the object is not of that kind. */
   readonly checkExpectation: ((expected: object) => boolean) | undefined;
   /** Throws if data read by an `expect` query has changed after `since` without appearing in any batch's changes. */
@@ -40,7 +43,7 @@ export class TransactionHooks<Tx> {
   readonly checkChanges: ((tx: Tx, changes: readonly AnyChange[]) => MemoirError | undefined) | undefined;
   /** Updates the tables that are computed from changes and events. */
   readonly derive: DeriveHook<Tx> | undefined;
-  /** Hooks that copy events to tables. No projection folds these changes. */
+  /** Hooks that copy events to tables, or delete expired rows. No projection folds these changes. */
   readonly storeEvents: readonly DeriveHook<Tx>[] | undefined;
   /** Hooks that add reserved sequences to the batch. A dry run skips them. */
   readonly stamp: readonly ((tx: Tx) => void)[] | undefined;
@@ -48,6 +51,8 @@ export class TransactionHooks<Tx> {
   readonly checkState: ((isDryRun: boolean) => MemoirError | undefined) | undefined;
   /** Throws if a transaction with the option `at` must not be committed. */
   readonly checkDated: ((tx: Tx) => void) | undefined;
+  /** Runs last, also after an error, except in a dry run. May commit other transactions. */
+  readonly afterTransaction: (() => void) | undefined;
   readonly #owners = new Map<SinglePoint, string>();
 
   /** Sets, replaces or clears a single hook. @throws `Defect` if another feature has ever set this point */

@@ -300,7 +300,7 @@ export class PublicTransaction {
   /**
    * The `OpenTransaction` behind the `tx` of a body.
    *
-   * @param access `indirect` if the caller uses the program's tables only through `writer` and `reader`
+   * @param access `indirect` if the caller uses the program's tables only after `lateWrites.beforeUse`
    */
   static openOf(tx: PublicTransaction, access?: 'indirect'): OpenTransaction {
     if (access === undefined) tx.#tx.lateWrites?.beforeUse();

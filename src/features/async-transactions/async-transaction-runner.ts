@@ -81,7 +81,7 @@ export class AsyncTransactionRunner {
       body,
       options,
       taken: 0,
-      mayLeaveBacklog: options.retry.times > 0 && options.commit.expect === undefined,
+      mayLeaveBacklog: options.retry.times > 0 && (options.commit.expect ?? this.#parts.settings.limits) === undefined,
       erased,
       scanned: new Map(),
       confirmation: this.#writer.beginCall?.(),

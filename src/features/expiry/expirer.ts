@@ -1,10 +1,12 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { TableDefinition } from '../../codecs/definitions/table.js';
 import { compareStrings } from '../../codecs/keys/key.js';
+import type { AnyChange } from '../../log/batch.js';
 import { isStackFull } from '../../platform/runtime/stack-guard.js';
 import type { Engine } from '../../engine/tables/engine.js';
 import { LateWrites } from '../../txn/late-writes.js';
 import { NO_OPTIONS, type AnyBody, type TransactionRunner } from '../../txn/transaction-runner.js';
+import { changeOf } from '../../txn/writes/row-change.js';
 import { deleteRows } from '../../txn/writes/write-row.js';
 import { findBacklog, ROWS_MAX, type Backlog, type BacklogParts } from './backlog.js';
 import { ExpiringTable } from './expiring-table.js';
@@ -18,6 +20,8 @@ export interface ExpirerParts extends ExpiryClockParts, BacklogParts {
   readonly transactions: TransactionRunner;
   /** With `transactions`, no timer runs: only the next transaction deletes expired rows, as of its own time. */
   readonly expiry: 'timer' | 'transactions';
+  /** True if the running transaction comes near one of the `limits`. */
+  readonly isNearLimit: () => boolean;
 }
 
 /** A batch that only deletes expired rows ends at `ROWS_MAX` changes, or at this size in bytes. */
@@ -46,7 +50,9 @@ export class Expirer {
   #isPaused = false;
   /** The tables of the portion that `deleteDue` is making. */
   #portionTables: readonly ExpiringTable[] = [];
-  /** The time of the last backlog that a body needed deleted. That is undone if the body commits nothing. */
+  /** The deletion of the backlog that the running transaction has found. */
+  readonly #lateWrites = new WeakMap<OpenTransaction, LateWrites>();
+  /** The time of the backlog that the last body needed deleted. That is undone if the body commits nothing. */
   #neededAt: number | undefined;
 
   constructor(parts: ExpirerParts) {
@@ -68,15 +74,36 @@ export class Expirer {
     const added = [...definitions].flatMap(([name, { expires }]) =>
       expires === undefined ? [] : [new ExpiringTable(name, expiryIndexName(expires))],
     );
+    const wasActive = this.isActive;
     this.#tables = [...this.#tables, ...added].sort((a, b) => compareStrings(a.name, b.name));
-    if (!this.isActive) return;
+    if (!this.isActive || wasActive) return;
     const { hooks } = this.#parts.transactions;
-    // If the transaction has `expect`, delete all expired rows first, so that the expectation cannot see them.
-    hooks.set('beforeTransaction', 'expiry', (body, hasExpectations) => {
+    hooks.set('beforeTransaction', 'expiry', (body, expects) => {
+      this.#neededAt = undefined;
       if (body === NO_BODY) return undefined;
-      return hasExpectations ? this.deleteDue() : this.deleteDue(this.#rowsMax, Infinity, LEAVE_ANY);
+      if (expects === undefined) return this.deleteDue(this.#rowsMax, Infinity, LEAVE_ANY);
+      // Delete all expired rows that the expectations could see.
+      return this.deleteDue(0, Infinity, (affected) => affected !== undefined && !expects(affected));
     });
     hooks.set('beforeBody', 'expiry', (tx, body) => this.expire(tx, body === NO_BODY ? 'portion' : 'exceptBacklog'));
+    hooks.add('storeEvents', (tx, changes) => this.#makeRoom(tx, changes));
+    hooks.set('afterTransaction', 'expiry', () => this.#deleteNeeded());
+  }
+
+  /** Deletes a backlog that would count against a limit, after all other writes. No projection reads its tables. */
+  #makeRoom(tx: OpenTransaction, changes: readonly AnyChange[]): readonly AnyChange[] {
+    const lateWrites = this.#lateWrites.get(tx);
+    if (lateWrites === undefined || !this.#parts.isNearLimit()) return changes;
+    const { savepoint } = tx.engine;
+    lateWrites.beforeUse();
+    return changes.concat(tx.engine.changes(changeOf, savepoint));
+  }
+
+  /** Deletes a backlog for good if a body needed that and committed nothing, or each such body would repeat it. */
+  #deleteNeeded(): void {
+    const time = this.#neededAt;
+    if (time === undefined || this.#countDue(this.#tables, time) <= ROWS_MAX) return;
+    this.#parts.transactions.clock.datedAt(Math.floor(time), () => this.deleteDue(ROWS_MAX));
   }
 
   /**
@@ -149,10 +176,7 @@ export class Expirer {
   }
 
   #backlogAt(time: number): Backlog | undefined {
-    if (this.#parts.expiry !== 'timer') return undefined;
-    // Delete a backlog that was needed for good, or each body that only reads would delete it again.
-    if (this.#neededAt !== undefined && this.#countDue(this.#tables, this.#neededAt) > ROWS_MAX) return undefined;
-    return findBacklog(this.#parts, this.#tables, time);
+    return this.#parts.expiry === 'timer' ? findBacklog(this.#parts, this.#tables, time) : undefined;
   }
 
   /** Lets rows expire by the present time, after the clock has jumped to it. */
@@ -163,7 +187,7 @@ export class Expirer {
   /**
    * Deletes the rows that are due at the time of a transaction. They do not count against its limits.
    *
-   * @param extent `portion` stops when there are enough changes for a batch
+   * @param extent `portion` stops at enough changes for a batch; `all` leaves a backlog that the body has not needed
    */
   expire(tx: OpenTransaction, extent: 'all' | 'portion' | 'exceptBacklog' = 'all'): void {
     const { engine } = this.#parts;
@@ -174,18 +198,15 @@ export class Expirer {
     const time = this.timeFor(tx.at);
     const isPortion = extent === 'portion';
     const backlog = extent === 'exceptBacklog' ? this.#backlogAt(time) : undefined;
-    const bytes = this.#deleteRows(
-      tx,
-      isPortion ? this.#portionTables : (backlog?.others ?? this.#tables),
-      time,
-      isPortion,
-    );
+    const tables = backlog?.others ?? this.#tables.filter(({ name }) => tx.lateWrites?.isDueFor(name) !== true);
+    const bytes = this.#deleteRows(tx, isPortion ? this.#portionTables : tables, time, isPortion);
     tx.housekeeping = { writes: isPortion ? 0 : engine.savepoint, bytes };
     if (backlog === undefined) return;
     tx.lateWrites = new LateWrites(tx, backlog, () => {
       this.#neededAt = time;
       return this.#deleteRows(tx, backlog.tables, time, false);
     });
+    this.#lateWrites.set(tx, tx.lateWrites);
   }
 
   /** Returns the size of the changes, in bytes. */

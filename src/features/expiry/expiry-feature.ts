@@ -11,7 +11,8 @@ export type ExpirySettings = Pick<ExpirerParts, 'expiry' | 'clockJumpMax'>;
 
 type Needed = StoreParts &
   Partial<Pick<ProjectionParts, 'projector'>> & {
-    readonly settings: ExpirySettings & Pick<ExpirerParts, 'references' | 'limits'>;
+    readonly settings: ExpirySettings & Pick<ExpirerParts, 'references'> & { readonly limits: unknown };
+    readonly quotas?: { readonly isNearLimit: boolean };
   };
 export type ExpiryParts = Needed & { readonly expirer: Expirer };
 
@@ -27,7 +28,8 @@ export function addExpiry(parts: Needed): Pick<ExpiryParts, 'expirer'> {
   const { settings, engine, transactions, committer, whenWritable } = parts;
   const projections = () => parts.projector?.definitions ?? [];
   const { steadyClock } = platform;
-  const expirer = new Expirer({ ...settings, engine, transactions, committer, projections, steadyClock });
+  const isNearLimit = () => parts.quotas?.isNearLimit === true;
+  const expirer = new Expirer({ ...settings, engine, transactions, committer, projections, isNearLimit, steadyClock });
   whenWritable.push(() => expirer.enforce(settings.definitions));
   return { expirer };
 }

@@ -14,6 +14,8 @@ import { writeRows } from './write-rows.js';
 export interface Merge extends MergeRules {
   /** How the message about open conflicts begins. */
   readonly refusal: string;
+  /** `indirect` if `changes` tells `tx.lateWrites` of the tables that it changes. */
+  readonly access?: 'indirect';
   readonly changes: (tx: OpenTransaction) => readonly TheirChange[];
   /** Runs when the rows are written. Returns the result of the transaction. */
   readonly finish: AnyBody;
@@ -22,7 +24,7 @@ export interface Merge extends MergeRules {
 
 export function commitMerge(parts: MergeParts, writer: Pick<StoreWriter, 'transact'>, merge: Merge): unknown {
   return writer.transact((facade) => {
-    const tx = PublicTransaction.openOf(facade);
+    const tx = PublicTransaction.openOf(facade, merge.access);
     const { writes, conflicts } = planMerge(parts, tx, merge.changes(tx), merge);
     if (conflicts.length > 0) throw conflictError(merge.refusal, conflicts);
     writeRows(parts, tx, writes);
@@ -34,7 +36,7 @@ export function commitMerge(parts: MergeParts, writer: Pick<StoreWriter, 'transa
 export function previewMerge(parts: MergeParts, writer: StoreWriter, merge: Merge): unknown {
   let found: FoundConflicts = { conflicts: [], resolved: [] };
   const body: AnyBody = (facade) => {
-    const tx = PublicTransaction.openOf(facade);
+    const tx = PublicTransaction.openOf(facade, merge.access);
     const changes = merge.changes(tx);
     const { savepoint } = tx.engine;
     try {

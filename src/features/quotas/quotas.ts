@@ -67,6 +67,11 @@ export class Quotas {
     return exceeded && quotaError(exceeded);
   }
 
+  /** True if the running transaction would cause an error or a warning. */
+  get isNearLimit(): boolean {
+    return this.#nearLimits().length > 0;
+  }
+
   /** Like `error`, but also warns, because the error may go only to a remote caller. */
   #check(): MemoirError | undefined {
     const near = this.#nearLimits();

@@ -65,6 +65,7 @@ function recording() {
   hooks.set('beforeBody', 'test', record('beforeBody'));
   hooks.set('checkExpectation', 'test', () => calls.push('checkExpectation') > 0);
   hooks.set('beforeTransaction', 'test', record('beforeTransaction'));
+  hooks.set('afterTransaction', 'test', record('afterTransaction'));
   return { transactions, calls };
 }
 
@@ -76,7 +77,7 @@ describe('the hooks of transactions', () => {
     const { transactions, calls } = recording();
     transactions.run(write, { expect: { other: 1 } });
     const start = ['beforeTransaction', 'checkExpectation'];
-    expect(calls).toEqual([...start, ...body, ...completion, 'stamp 1', 'stamp 2', 'checkState']);
+    expect(calls).toEqual([...start, ...body, ...completion, 'stamp 1', 'stamp 2', 'checkState', 'afterTransaction']);
   });
 
   it('run in a dry run, except those that commit or label a batch', () => {

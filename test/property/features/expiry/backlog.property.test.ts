@@ -37,7 +37,7 @@ const statement = fc.record({
 const step = fc.record({
   ms: fc.nat(2),
   statements: fc.array(statement, { maxLength: 3 }),
-  end: fc.constantFrom('commit', 'commit', 'throw', 'async'),
+  end: fc.constantFrom('commit', 'commit', 'throw', 'async', 'undo'),
 });
 type Steps = typeof step extends fc.Arbitrary<infer A> ? readonly A[] : never;
 
@@ -70,6 +70,7 @@ async function outcomesOf(expiry: 'timer' | 'transactions', steps: Steps): Promi
     };
     if (end === 'async') await store.transactAsync(body as () => void);
     else if (end === 'throw') expect(() => store.transact(body)).toThrow(RangeError);
+    else if (end === 'undo') store.undo(store.transact(body));
     else store.transact(body);
   }
   const { result } = store.transact((tx) => names.map((name) => [tx[name].size, ...tx[name].scan({ limit: 6 })]));

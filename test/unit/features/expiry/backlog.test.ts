@@ -44,6 +44,8 @@ function fill(tx: Tx): void {
   tx.orders.insert({ id: 0, user: 0 });
 }
 
+const addOrder = (tx: Tx) => tx.orders.insert({ id: 1, user: 1 });
+
 /** A store whose sessions expire when `expire` is called. */
 function filled(options: object = {}) {
   let now = 0;
@@ -109,11 +111,68 @@ describe('a backlog of expired rows', () => {
     });
   });
 
-  it('is not deleted again and again for bodies that only read it', () => {
+  it.each<[string, (tx: Tx) => unknown]>([
+    ['only reads it', (tx: Tx) => tx.sessions.size],
+    ['reads it and fails', (tx: Tx) => tx.orders.insert({ id: 0, user: tx.sessions.size })],
+  ])('is deleted for a body that %s, and not by the next write', (name, body) => {
     const store = withBacklog();
-    expect(store.transact((tx) => tx.sessions.size)).toMatchObject({ appended: false, result: 0 });
-    store.transact((tx) => tx.sessions.size);
+    if (name === 'only reads it') expect(store.transact(body)).toMatchObject({ appended: false, offset: 1, result: 0 });
+    else expect(() => store.transact(body)).toThrow(/orders/);
     expect(store.now().sessions.size).toBeLessThanOrEqual(1024);
+    const { head } = store;
+    expect(store.transact(addOrder).offset).toBe(head + 1);
+  });
+
+  it('is left by a transaction that expects something of other tables and of streams', () => {
+    const store = withBacklog();
+    store.transact((tx) => tx.orders.delete(0));
+    const expecting = (id: number) =>
+      store.transact(addOrder, {
+        expect: [
+          { query: (db) => db.orders.get(id), since: 1 },
+          { stream: 'cart', is: 'absent' },
+        ],
+      });
+    expect(errorOf(() => expecting(0)).code).toBe('Conflict');
+    expect(expecting(1).offset).toBe(3);
+    expect(store.now().sessions.size).toBe(ROWS);
+  });
+
+  it('conflicts with an expectation of its rows, or of the head', () => {
+    const codes = [
+      errorOf(() => withBacklog().transact(addOrder, { expect: { query: (db) => db.sessions.size, since: 1 } })),
+      errorOf(() => withBacklog().transact(addOrder, { expect: { query: (db) => db.carts.get(0), since: 1 } })),
+      errorOf(() => withBacklog().transact(addOrder, { expect: 1 })),
+    ].map(({ code }) => code);
+    expect(codes).toEqual(['Conflict', 'Conflict', 'Conflict']);
+  });
+
+  it('is left in a store that is far from its limits', () => {
+    const { offset, changes } = withBacklog({ limits: { rows: 10 * ROWS, bytes: 1e9 } }).transact(addOrder);
+    expect([offset, changes.length]).toEqual([2, 1]);
+  });
+
+  it.each(['transact', 'transactAsync'] as const)('does not count against a limit in %s', async (method) => {
+    // Only the row of the projection exceeds the limit.
+    const projections = [groupBy({ name: 'n', of: { orders }, by: 'user', measures: { n: count() } })];
+    const store = withBacklog({ limits: { rows: ROWS + 6 }, projections, stateHash: true });
+    await (method === 'transact' ? store.transact(addOrder) : store.transactAsync(addOrder as never));
+    store.check();
+    expect(store.read((db) => [db.sessions.size, db.orders.size])).toEqual([0, 2]);
+    expect(store.undo(store.head).changes.map((change) => change.table)).toEqual(['orders', 'n.groups', 'n']);
+  });
+
+  it.each<[string, (tx: Tx) => unknown, number]>([
+    ['another table', addOrder, 1],
+    ['a referring table', (tx: Tx) => tx.carts.insert({ id: 1, session: -1 }), ROWS + 2],
+  ])('is the same in the undo of a write to %s and in its dry run', (_, body, changes) => {
+    const { store, expire } = filled();
+    store.transact((tx) => tx.sessions.insert(session(-1, 'late', 99)));
+    const { offset } = store.transact(body);
+    expire();
+    const preview = store.undo(offset, { dryRun: true });
+    expect(preview.changes).toHaveLength(changes);
+    expect(store.undo(offset).changes).toEqual(preview.changes);
   });
 
   it('does not count as a write of the body', () => {
@@ -131,15 +190,10 @@ describe('a backlog of expired rows', () => {
     expect(store.undo(offset).changes).toMatchObject([{ table: 'orders', kind: 'delete' }]);
   });
 
-  it.each<[string, object]>([
-    [
-      'a projection reads it',
-      { projections: [groupBy({ name: 'n', of: { carts }, by: 'session', measures: { n: count() } })] },
-    ],
-    ['it counts against a limit of the store', { limits: { rows: ROWS + 4 } }],
-  ])('is deleted before any body if %s', (_, options) => {
-    const store = withBacklog(options);
-    expect(store.transact((tx) => tx.orders.insert({ id: 1, user: 0 })).offset).toBe(4);
+  it('is deleted before any body if a projection reads it', () => {
+    const projections = [groupBy({ name: 'n', of: { carts }, by: 'session', measures: { n: count() } })];
+    const store = withBacklog({ projections });
+    expect(store.transact(addOrder).offset).toBe(4);
     expect(store.now().sessions.size).toBe(0);
   });
 
@@ -163,6 +217,33 @@ describe('a backlog of expired rows', () => {
     let runs = 0;
     const { result } = await withBacklog().transactAsync((tx) => [++runs, tx.sessions.size], { retry: { times: 0 } });
     expect(result).toEqual([1, 0]);
+  });
+});
+
+describe('a backlog that is too large for a batch', () => {
+  const Data = t.union([t.string, t.record(t.string, t.number)]);
+  it.each([
+    ['a few large rows', t.string, (id: number) => (id % 50 === 7 ? 'x'.repeat(20_000) : '')],
+    ['characters of three bytes', t.string, () => '語'.repeat(100)],
+    ['long keys', Data, (id: number) => ({ [String(id).padEnd(300)]: 1 })],
+  ])('because of %s does not fail a write', async (_, data, dataOf) => {
+    let now = 0;
+    const pages = table(t.strict({ id: t.number, data: data as typeof Data, until: t.number }), {
+      primaryKey: 'id',
+      expires: 'until',
+    });
+    const open = () => Promise.resolve(new BlockMedium().open(undefined, 1.5e6));
+    const log = sharedLog(open, { name: 'test', writers: 'one' });
+    const store = await openStore({ tables: { pages }, clock: () => now, log, retain: 'all' });
+    onTestFinished(() => store.close());
+    for (let first = 0; first < 2 * ROWS; first += 1000) {
+      await store.transact((tx) => {
+        for (let id = first; id < first + 1000; id++) tx.pages.insert({ id, data: dataOf(id), until: 10 });
+      });
+    }
+    now = 10;
+    await store.transact((tx) => tx.pages.put({ id: 1, data: '', until: 99 }));
+    expect(store.now().pages.size).toBe(1);
   });
 });
 
