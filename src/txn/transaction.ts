@@ -6,7 +6,7 @@ import type { AnyEvent, Meta } from '../log/batch.js';
 import { INSPECT } from '../engine/views/summary.js';
 import type { Engine } from '../engine/tables/engine.js';
 import { tablesSummary, UntypedTableReader } from '../engine/views/table-reader.js';
-import type { LateWrites } from './late-writes.js';
+import type { LazyWrites } from './lazy-writes.js';
 import { CheckedReader } from './reads/checked-reader.js';
 import { STALE_READS, type StaleReads } from './reads/read-stale.js';
 import { seededRandom } from './seeded-random.js';
@@ -66,7 +66,7 @@ export class OpenTransaction implements WriteContext {
   /** The count and size of the `beforeBody` hook's writes. Limits ignore them, and they cause no batch on their own. */
   housekeeping: { readonly writes: number; readonly bytes: number } | undefined;
   /** Set by the `beforeBody` hook, until the body has ended. */
-  lateWrites: LateWrites | undefined;
+  lazyWrites: LazyWrites | undefined;
   /** Set by `openOf`. Internal code that calls it, such as undo, can read any state without using a table of `tx`. */
   isUnwrapped = false;
   allowsStaleReads = false;
@@ -130,7 +130,7 @@ export class OpenTransaction implements WriteContext {
 
   end(): void {
     this.#open = false;
-    this.lateWrites = undefined;
+    this.lazyWrites = undefined;
   }
 
   abort(cause: unknown): MemoirError {
@@ -149,7 +149,7 @@ export class OpenTransaction implements WriteContext {
 
   writer(name: string): UntypedTableWriter {
     if (this.#writer !== undefined && this.#writerName === name) return this.#writer;
-    this.lateWrites?.beforeUse(name);
+    this.lazyWrites?.beforeUse(name);
     if (this.#writer !== undefined) {
       this.#writers ??= new Map();
       this.#writers.set(this.#writerName!, this.#writer);
@@ -164,7 +164,7 @@ export class OpenTransaction implements WriteContext {
     this.#readers ??= new Map();
     let reader = this.#readers.get(name);
     if (reader === undefined) {
-      this.lateWrites?.beforeUse(name);
+      this.lazyWrites?.beforeUse(name);
       this.#hooks?.checkTable?.(this, name);
       reader = new UntypedTableReader(this.engine.tables.get(name)!, this);
       this.#readers.set(name, reader);
@@ -178,7 +178,7 @@ export class OpenTransaction implements WriteContext {
     this.#checkedReaders ??= new Map();
     let reader = this.#checkedReaders.get(name);
     if (reader === undefined) {
-      this.lateWrites?.beforeUse(name);
+      this.lazyWrites?.beforeUse(name);
       this.#hooks.checkTable?.(this, name);
       this.#hooks.checkBodyRead?.(name);
       reader = new CheckedReader(this.engine.tables.get(name)!, this);
@@ -207,7 +207,7 @@ export class OpenTransaction implements WriteContext {
   /** True if the body has written to a table. */
   hasWritten(table: string): boolean {
     const from = this.#earlierWrites ?? this.housekeeping?.writes ?? 0;
-    return this.engine.hasWritten(table, Math.max(from, this.lateWrites?.endFor(table) ?? 0));
+    return this.engine.hasWritten(table, Math.max(from, this.lazyWrites?.endFor(table) ?? 0));
   }
 
   /** True if the body has emitted an event of this type. It looks at each event once, however often it is called. */
@@ -300,10 +300,10 @@ export class PublicTransaction {
   /**
    * The `OpenTransaction` behind the `tx` of a body.
    *
-   * @param access `indirect` if the caller uses the program's tables only after `lateWrites.beforeUse`
+   * @param access `indirect` if the caller uses the program's tables only after `lazyWrites.beforeUse`
    */
   static openOf(tx: PublicTransaction, access?: 'indirect'): OpenTransaction {
-    if (access === undefined) tx.#tx.lateWrites?.beforeUse();
+    if (access === undefined) tx.#tx.lazyWrites?.beforeUse();
     tx.#tx.isUnwrapped = true;
     return tx.#tx;
   }

@@ -4,7 +4,7 @@ import { compareStrings } from '../../codecs/keys/key.js';
 import type { AnyChange } from '../../log/batch.js';
 import { isStackFull } from '../../platform/runtime/stack-guard.js';
 import type { Engine } from '../../engine/tables/engine.js';
-import { LateWrites } from '../../txn/late-writes.js';
+import { LazyWrites } from '../../txn/lazy-writes.js';
 import { NO_OPTIONS, type AnyBody, type TransactionRunner } from '../../txn/transaction-runner.js';
 import { changeOf } from '../../txn/writes/row-change.js';
 import { deleteRows } from '../../txn/writes/write-row.js';
@@ -51,7 +51,7 @@ export class Expirer {
   /** The tables of the portion that `deleteDue` is making. */
   #portionTables: readonly ExpiringTable[] = [];
   /** The deletion of the backlog that the running transaction has found. */
-  readonly #lateWrites = new WeakMap<OpenTransaction, LateWrites>();
+  readonly #lazyWrites = new WeakMap<OpenTransaction, LazyWrites>();
   /** The time of the backlog that the last body needed deleted. That is undone if the body commits nothing. */
   #neededAt: number | undefined;
 
@@ -92,10 +92,10 @@ export class Expirer {
 
   /** Deletes a backlog that would count against a limit, after all other writes. No projection reads its tables. */
   #makeRoom(tx: OpenTransaction, changes: readonly AnyChange[]): readonly AnyChange[] {
-    const lateWrites = this.#lateWrites.get(tx);
-    if (lateWrites === undefined || !this.#parts.isNearLimit()) return changes;
+    const lazyWrites = this.#lazyWrites.get(tx);
+    if (lazyWrites === undefined || !this.#parts.isNearLimit()) return changes;
     const { savepoint } = tx.engine;
-    lateWrites.beforeUse();
+    lazyWrites.beforeUse();
     return changes.concat(tx.engine.changes(changeOf, savepoint));
   }
 
@@ -198,15 +198,15 @@ export class Expirer {
     const time = this.timeFor(tx.at);
     const isPortion = extent === 'portion';
     const backlog = extent === 'exceptBacklog' ? this.#backlogAt(time) : undefined;
-    const tables = backlog?.others ?? this.#tables.filter(({ name }) => tx.lateWrites?.isDueFor(name) !== true);
+    const tables = backlog?.others ?? this.#tables.filter(({ name }) => tx.lazyWrites?.isDueFor(name) !== true);
     const bytes = this.#deleteRows(tx, isPortion ? this.#portionTables : tables, time, isPortion);
     tx.housekeeping = { writes: isPortion ? 0 : engine.savepoint, bytes };
     if (backlog === undefined) return;
-    tx.lateWrites = new LateWrites(tx, backlog, () => {
+    tx.lazyWrites = new LazyWrites(tx, backlog, () => {
       this.#neededAt = time;
       return this.#deleteRows(tx, backlog.tables, time, false);
     });
-    this.#lateWrites.set(tx, tx.lateWrites);
+    this.#lazyWrites.set(tx, tx.lazyWrites);
   }
 
   /** Returns the size of the changes, in bytes. */

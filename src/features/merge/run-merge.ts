@@ -14,7 +14,7 @@ import { writeRows } from './write-rows.js';
 export interface Merge extends MergeRules {
   /** How the message about open conflicts begins. */
   readonly refusal: string;
-  /** `indirect` if `changes` tells `tx.lateWrites` of the tables that it changes. */
+  /** `indirect` if `changes` tells `tx.lazyWrites` of the tables that it changes. */
   readonly access?: 'indirect';
   readonly changes: (tx: OpenTransaction) => readonly TheirChange[];
   /** Runs when the rows are written. Returns the result of the transaction. */

@@ -140,7 +140,7 @@ function undoAsMerge(parts: UndoParts, target: Target, options: AnyUndoOptions):
     changes(tx) {
       const undone = target.batches().map((stored) => undoableBatch(parts, tx, stored, compensate));
       batches = undone.map(({ batch }) => batch);
-      for (const { changes } of undone) for (const { table } of changes) tx.lateWrites?.beforeUse(table);
+      for (const { changes } of undone) for (const { table } of changes) tx.lazyWrites?.beforeUse(table);
       if (merge !== true) for (const { batch, changes } of undone) refuseChangedRows(parts, tx, changes, batch.offset);
       const inverted = undone.flatMap(({ changes }) => changes.map(invertChange).reverse());
       return undone.length === 1 ? inverted : joinChanges(parts, inverted);

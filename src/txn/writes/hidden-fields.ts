@@ -15,7 +15,7 @@ import type { WriteContext } from './write-context.js';
  * @throws `HiddenFieldRemoved`
  */
 export function refuseLostFields(
-  { engine, hidden, lateWrites }: WriteContext,
+  { engine, hidden, lazyWrites }: WriteContext,
   table: TableState,
   slot: number,
   given: Row,
@@ -23,7 +23,7 @@ export function refuseLostFields(
   if (slot < 0) return;
   const { fields } = hidden!;
   const { schema } = table.definition;
-  const since = Math.max(hidden!.since, lateWrites?.endFor(table.name) ?? 0);
+  const since = Math.max(hidden!.since, lazyWrites?.endFor(table.name) ?? 0);
   const replaced = table.rows.at(slot) ?? engine.rowBeforeWrite(table, slot, since);
   if (replaced === undefined) return;
   for (const [name, path] of fields) {

@@ -1,10 +1,10 @@
 import type { WriteContext } from './writes/write-context.js';
 
-interface LateContext extends WriteContext {
+interface LazyContext extends WriteContext {
   housekeeping: { readonly writes: number; readonly bytes: number } | undefined;
 }
 
-export interface LateTables {
+export interface LazyTables {
   /** The tables that the writes can change. */
   readonly changed: ReadonlySet<string>;
   /** The tables that the body must not use before the writes. They include the changed ones. */
@@ -12,16 +12,16 @@ export interface LateTables {
 }
 
 /** Housekeeping that is done only if the body uses a table that it affects, and then just before that use. */
-export class LateWrites {
-  readonly #tx: LateContext;
-  readonly #tables: LateTables;
+export class LazyWrites {
+  readonly #tx: LazyContext;
+  readonly #tables: LazyTables;
   readonly #write: () => number;
-  readonly #earlier: NonNullable<LateContext['housekeeping']>;
+  readonly #earlier: NonNullable<LazyContext['housekeeping']>;
   /** The savepoint after the writes; undefined until they are made. */
   #end: number | undefined;
 
   /** @param write makes the writes, and returns their size in bytes */
-  constructor(tx: LateContext, tables: LateTables, write: () => number) {
+  constructor(tx: LazyContext, tables: LazyTables, write: () => number) {
     this.#tx = tx;
     this.#tables = tables;
     this.#write = write;
