@@ -65,9 +65,8 @@ export class Redactor {
     this.#plan = plan;
     this.#tables = engine.tables;
     const projections: readonly ProjectionDefinition[] = settings.projections;
-    this.owners = new Map(
-      projections.flatMap(({ name, tables }) => Array.from(tables.keys(), (table) => [table, name] as const)),
-    );
+    this.owners = new Map(plan.owners);
+    for (const { name, tables } of projections) for (const table of tables.keys()) this.owners.set(table, name);
     const places = new PlaceEraser(plan);
     this.places = places;
     this.#inTables = new TablePlaces({ settings, engine }, places, patches);
@@ -94,6 +93,7 @@ export class Redactor {
       patches: [this.#plan.patches[0], ...this.patches.all.slice(1).map((patch) => ({ ...patch }))],
       searched: Array.from(this.searched, ([table, before]) => (before === Infinity ? [table] : [table, before])),
       touched: [...this.findings.touched],
+      owners: [...this.owners].filter(([table]) => this.searched.has(table)),
       ownBatches: [...this.#ownBatches],
       timerKeys: this.#data.timerKeys.all,
       outcomes: this.#data.outcomes.all,

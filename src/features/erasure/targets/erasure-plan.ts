@@ -49,6 +49,8 @@ export interface ErasurePlan {
   readonly searched: readonly (readonly [table: string, before?: number])[];
   /** See `Findings`. This and the following members are set once the history is redacted. */
   readonly touched?: readonly (readonly [input: string, offset: number])[];
+  /** The projection of each table in `searched`. A replica or a follower may have the table without its projection. */
+  readonly owners?: readonly (readonly [table: string, projection: string])[];
   /** See `Redactor`. */
   readonly ownBatches?: readonly number[];
   /** See `TimerKeys`. */

@@ -1,7 +1,15 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, openReplica, table, type Batch, type Tables } from '../../../../src/entries/index.js';
+import {
+  createStore,
+  event,
+  openReplica,
+  projection,
+  table,
+  type Batch,
+  type Tables,
+} from '../../../../src/entries/index.js';
 
 const tables = { users: table(t.strict({ id: t.string, mail: t.string }), { primaryKey: 'id' }) };
 const ada = { id: 'ada', mail: 'ada@example.org' };
@@ -43,6 +51,36 @@ describe('erased values', () => {
     await store.erase(target);
     await replica.store.waitFor(2);
     await expect.poll(() => JSON.stringify(replica.store.batch(1))).not.toContain(ada.mail);
+    replica.close();
+    await following;
+  });
+
+  it('leave the tables of a searched projection in a replica that does not fold them', async () => {
+    const personal = { table: 'users', key: 'id', fields: { mail: 'erased' } } as const;
+    const events = { Asked: event(t.strict({ id: t.string, mail: t.string }), { personal }) };
+    const contacts = table(t.strict({ mail: t.string }), { primaryKey: 'mail' });
+    const wanted = projection({
+      name: 'wanted',
+      events,
+      tables: { contacts },
+      on: {
+        Asked(tx, { data: { mail } }) {
+          if (mail === 'erased') throw new Error('not a real address');
+          tx.contacts.put({ mail });
+        },
+      },
+    });
+    const store = createStore({ tables, events, projections: [wanted] });
+    store.transact((tx) => tx.emit('Asked', tx.users.insert(ada)));
+    const replica = openReplica({ tables: { ...tables, contacts }, events });
+    const following = replica.follow(store as never);
+    await replica.store.waitFor(1);
+    expect(replica.store.now().contacts.size).toBe(1);
+    const { searched, offset } = await store.erase(target, { eraseIn: ['projection:wanted'], texts: [ada.mail] });
+    expect(searched).toEqual(['wanted']);
+    await replica.store.waitFor(offset);
+    expect(replica.store.now().contacts.size).toBe(0);
+    expect(JSON.stringify(replica.store.batch(1))).not.toContain(ada.mail);
     replica.close();
     await following;
   });
