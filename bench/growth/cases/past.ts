@@ -55,5 +55,5 @@ export const erase: SideOf = async (n) => {
   const store = await fill(await inFolder(), n, 1);
   let key = 0;
   const eraseNext = () => store.erase({ table: 'tickets', key: key++ }, { fields: { title: 'erased' } });
-  return { measure: () => timed(n, async () => strictEqual((await eraseNext()).isComplete, true)) };
+  return { measure: () => timed(n, async () => strictEqual((await eraseNext()).isFound, true)) };
 };

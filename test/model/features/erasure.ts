@@ -1,5 +1,6 @@
 import type { ErasureReceipt } from '../../../src/entries/index.js';
 import type { TestRandom } from '../../support/random/test-random.js';
+import { eraseKeeping } from '../../support/stores/erase-as-advised.js';
 import { feature } from '../harness/feature.js';
 import { ERASABLE, IN_FILES } from '../harness/kinds.js';
 import { expectMatch, expectTrue } from '../harness/match.js';
@@ -12,13 +13,15 @@ import type { World } from '../harness/world.js';
 import { eraseRows } from './erased-rows.js';
 import { expectNotInFiles, oldTextsOf, redactTexts } from './erased-texts.js';
 import { drawKey, KEYS, type TableName } from './rows.js';
-import { eraseKeeping } from '../../support/stores/erase-as-advised.js';
 
 const REPLACEMENTS: Record<TableName, readonly Row[]> = {
   people: [{ mail: null }, { city: 'nowhere' }, { city: 'nowhere', mail: null }],
   sessions: [{ until: null }],
   orders: [{ price: null }, { person: null, tags: [] }],
 };
+
+/** The places whose texts the model does not know. It knows those of rows, events and `meta`. */
+const UNMODELLED = /^(all:(?!meta)|command:|projection:)/;
 
 export function drawErasure(random: TestRandom, world: World): Erasure {
   const table = random.pick<TableName>(['people', 'people', 'people', 'sessions', 'orders']);
@@ -57,16 +60,15 @@ export const erasure = feature({
       transactions.adoptUpTo(receipt.offset - 1);
       const present = model.last.state;
       const old = oldTextsOf(model, erasing, floor);
-      // Other people's `meta` keeps its texts, and then the receipt must say so.
-      const texts = receipt.kept.some(({ place }) => place === 'all:meta') ? { ...old, certain: [] } : old;
+      const keeps = (places: RegExp): boolean => receipt.kept.some(({ place }) => places.test(place));
+      // Other people's `meta` and outcomes keep their texts, and then the receipt must say so.
+      const texts = keeps(/^(all:meta|all:results|command:)/) ? { ...old, certain: [] } : old;
       const isListed = receipt.kept.some(({ place }) => place === 'all:undefined');
       expectTrue('a declared event is listed', !isListed, receipt);
       eraseRows(model, erasing);
       for (const part of world.parts) part.eraseDeclared?.(erasing);
       redactTexts(model, texts, world.features.has('personal fields'));
-      // The model has the rows and events that keep a text, but not all the other places.
-      if (!receipt.kept.some(({ place }) => /^(all|command|projection):/.test(place)))
-        for (const text of texts.certain) erasedTexts.add(text);
+      if (!keeps(UNMODELLED)) for (const text of old.certain) erasedTexts.add(text);
 
       // The batch of the erasure may delete expired rows, as other transactions do.
       const draft = model.begin(world.time);

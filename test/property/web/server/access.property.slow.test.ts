@@ -14,9 +14,6 @@ import { callerOf } from '../../../support/servers/served-desk.js';
 import { PastScene } from '../../../support/servers/past-scene.js';
 import { useSteppingClock, watchJobs } from '../../../support/servers/scheduling.js';
 import { TestRandom } from '../../../support/random/test-random.js';
-import { allowWarnings } from '../../../support/assertions/warnings.js';
-
-allowWarnings('ErasureIncomplete');
 
 type Tables = Record<string, Table<Loose, unknown, Record<string, readonly string[]>>>;
 type Writers = Record<string, TableWriter<Loose, unknown, unknown>>;
