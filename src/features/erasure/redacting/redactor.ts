@@ -203,7 +203,10 @@ export class Redactor {
   /** Redacts a row for which `isEventCopy` is true. Its key may change. */
   copy(table: string, row: Row, names = SAME_NAMES, state = this.last - 1): Row {
     const { offset = state, at, meta } = row as Partial<Pick<AnyBatch, 'offset'>> & Pick<AnyBatch, 'at' | 'meta'>;
-    const origin = { offset, at, meta, isOwn: this.#ownBatches.has(offset) };
+    // A row without an offset, such as a stored result, counts once, however many states have it.
+    const key = 'offset' in row ? undefined : this.#tables.get(table)?.keyOf(row);
+    const site = key === undefined ? { offset } : { offset, row: rowId(table, key) };
+    const origin = { ...site, at, meta, isOwn: this.#ownBatches.has(offset) };
     return redactedCopy(table, row, this.#data, this.#records, origin, names);
   }
 

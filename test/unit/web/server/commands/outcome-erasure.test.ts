@@ -80,6 +80,21 @@ describe('the outcome of a command with erased fields', () => {
     expect((await scene.post(request)).body.outcomes).toMatchObject([{ value: 'erased', repeated: true }]);
   });
 
+  it('counts once if it is kept, in a dry run as in the erasure', async () => {
+    await using scene = await served();
+    const { store, post } = scene;
+    await store.transact((tx) => tx.people.update('ada', { phone: PHONE }));
+    await post({ id: 'i1', name: 'echo', input: { person: 'bob', phone: PHONE } });
+    const keep = ['all:results', 'command:echo'];
+    for (const dryRun of [true, false])
+      expect((await store.erase(ADA, { keep, dryRun })).kept).toContainEqual({
+        place: 'all:results',
+        count: 1,
+        offsets: [3],
+        options: ['keep'],
+      });
+  });
+
   it('stays if another field is erased', async () => {
     await using scene = await served();
     await scene.post({ id: 'i1', name: 'echo', input });
