@@ -9,6 +9,7 @@ import type { Row, Store } from '../../model/harness/store-types.js';
 import { SimulatedDisk } from '../logs/simulated-disk.js';
 import { SimulatedHost } from '../logs/simulated-host.js';
 import { TestRandom } from '../random/test-random.js';
+import { eraseKeeping } from './erase-as-advised.js';
 
 const Payment = z.object({ user: z.string(), cents: z.int() });
 const events = { Paid: event(Payment, { personal: [] }) };
@@ -114,7 +115,7 @@ export class MergedLife {
       if (step === rebuildAt) await store.rebuild(definitionsOf(this.release).projections[0]!);
       const erased = step === erasureAt ? store.now()['users']!.last() : undefined;
       if (erased === undefined) continue;
-      await store.erase({ table: 'users', key: erased['id'] as string });
+      await eraseKeeping(store, { table: 'users', key: erased['id'] });
       happened.push('an erasure');
     }
     const { names, bytes } = this.disk.unsynced;
