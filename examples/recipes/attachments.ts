@@ -147,8 +147,8 @@ console.log(await readdir(dir)); // []
 
 const [kept, erased] = [await idOf(await send('one')), await idOf(await send('two'))];
 await run('ada', 'attach', { ...page, id: erased });
-// The history of both tables has the id, so the first erasure leaves it to the second.
-await store.erase({ table: 'uploads', key: erased }, { keep: ['attachments.id'] });
+// The history of both tables has the id, so the first erasure leaves it to the second. The user stays in `meta`.
+await store.erase({ table: 'uploads', key: erased }, { keep: ['attachments.id', 'all:meta'] });
 await store.erase({ table: 'attachments', key: erased });
 await sweep();
 console.log((await readdir(dir)).join() === kept); // true
