@@ -73,7 +73,7 @@ describe('erased values', () => {
     const store = createStore({ tables, events, projections: [wanted] });
     store.transact((tx) => tx.emit('Asked', tx.users.insert(ada)));
     const replica = openReplica({ tables: { ...tables, contacts }, events });
-    const following = replica.follow(store as never);
+    const following = replica.follow(store);
     await replica.store.waitFor(1);
     expect(replica.store.now().contacts.size).toBe(1);
     const { searched, offset } = await store.erase(target, { eraseIn: ['projection:wanted'], texts: [ada.mail] });
