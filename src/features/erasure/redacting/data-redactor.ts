@@ -22,6 +22,8 @@ import { TimerKeys } from './timer-keys.js';
 const OWN_META = ['erases', 'inputDigest', 'merges', 'parkedTimer', 'timer', 'undoes', 'undoesRange', 'upgrade'];
 /** Those that it adds for a command. */
 const OF_COMMANDS = ['command', 'outcome', 'code', 'traceparent', 'tracestate', 'index', 'term'];
+/** The numbers that it adds for a rebuild. They could be taken for a key. */
+const OF_REBUILDS = ['version', 'rows', 'checksum'];
 
 /** The batch that data come from. */
 export interface Origin extends EventOrigin {
@@ -152,7 +154,8 @@ export class DataRedactor {
 
 /** The properties of `meta` that come from the program. */
 export function givenMeta(meta: Meta): Meta {
-  const own = meta['command'] === undefined ? OWN_META : [...OWN_META, ...OF_COMMANDS];
+  const isRebuild = typeof meta['projection'] === 'string' && typeof meta['version'] === 'number';
+  const own = [...OWN_META, ...(meta['command'] === undefined ? [] : OF_COMMANDS), ...(isRebuild ? OF_REBUILDS : [])];
   return Object.fromEntries(Object.entries(meta).filter(([name]) => !own.includes(name)));
 }
 
