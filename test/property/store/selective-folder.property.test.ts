@@ -23,7 +23,6 @@ function damage(dir: string, choice: number): void {
   writeFileSync(path, bytes);
 }
 
-// The receipt of an erasure names the dropped table.
 it('readers that select get the same from a folder as readers of whole batches, and notice damage', () =>
   fc.assert(
     fc.asyncProperty(histories, fc.nat(), async (history, choice) => {

@@ -6,7 +6,6 @@ import { BlockMedium } from '../../support/logs/memory-block-store.js';
 import { runs } from '../../support/setup/runs.js';
 import { compareStreams, compareTimelines, histories, openHistory } from '../../support/stores/selective-reads.js';
 
-// The receipt of an erasure names the dropped table.
 it('readers that select get the same as readers of whole batches, across releases and erasures', () =>
   fc.assert(
     fc.asyncProperty(histories, async (history) => {

@@ -88,7 +88,8 @@ async function writePeriod(
   const key = `person ${store.head}`;
   for (const n of [1, 2]) await store.transact((tx) => tx['kept']!.put({ id: key, n, secret: `secret of ${key}` }));
   await Promise.all(transactions.map(transact));
-  if (erasure !== undefined) await store.erase({ table: 'kept', key }, erasure);
+  // An erasure cannot vouch for the rows of the dropped table.
+  if (erasure !== undefined) await store.erase({ table: 'kept', key }, { ...erasure, keep: ['all:undefined'] });
 }
 
 /** The batches of a stream up to the head, and the code of the error that has ended it earlier. */
