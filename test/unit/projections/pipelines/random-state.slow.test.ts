@@ -182,7 +182,7 @@ async function trial(seed: number, family: Family, mode: 'development' | 'produc
     } else if (action < 10) await reopen();
     else if (action < 12) {
       const who = `u${below(3)}`;
-      await store.erase({ table: 'users', key: who }, { fields: { name: 'erased' } });
+      await store.erase({ table: 'users', key: who }, { fields: { name: 'erased' }, keep: ['event:Sold.name'] });
       // Whether the next transaction overtakes the scrub would depend on timing, and decides when state is found.
       await eventually(() => expect(store.stats().scrub!.map(({ state }) => state)).not.toContain('pending'));
       for (const one of committed)
