@@ -7,7 +7,6 @@ import * as z from 'zod';
 import { event, openStore, table, timeline, type LogPlan } from '../../../src/entries/index.js';
 import type { AnyBatch } from '../../../src/log/batch.js';
 import type { Store } from '../../model/harness/store-types.js';
-import { eraseKeeping } from './erase-as-advised.js';
 
 const Row = z.object({ id: z.string(), n: z.number(), secret: z.string().optional() });
 const rows = (options = {}) => table(Row, { primaryKey: 'id', indexes: { byN: ['n'] }, ...options });
@@ -89,7 +88,8 @@ async function writePeriod(
   const key = `person ${store.head}`;
   for (const n of [1, 2]) await store.transact((tx) => tx['kept']!.put({ id: key, n, secret: `secret of ${key}` }));
   await Promise.all(transactions.map(transact));
-  if (erasure !== undefined) await eraseKeeping(store, { table: 'kept', key }, erasure);
+  // An erasure cannot vouch for the rows of the dropped table.
+  if (erasure !== undefined) await store.erase({ table: 'kept', key }, { ...erasure, keep: ['all:undefined'] });
 }
 
 /** The batches of a stream up to the head, and the code of the error that has ended it earlier. */

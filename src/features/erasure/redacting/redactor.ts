@@ -65,9 +65,8 @@ export class Redactor {
     this.#plan = plan;
     this.#tables = engine.tables;
     const projections: readonly ProjectionDefinition[] = settings.projections;
-    this.owners = new Map(
-      projections.flatMap(({ name, tables }) => Array.from(tables.keys(), (table) => [table, name] as const)),
-    );
+    this.owners = new Map(plan.owners);
+    for (const { name, tables } of projections) for (const table of tables.keys()) this.owners.set(table, name);
     const places = new PlaceEraser(plan);
     this.places = places;
     this.#inTables = new TablePlaces({ settings, engine }, places, patches);
@@ -94,6 +93,7 @@ export class Redactor {
       patches: [this.#plan.patches[0], ...this.patches.all.slice(1).map((patch) => ({ ...patch }))],
       searched: Array.from(this.searched, ([table, before]) => (before === Infinity ? [table] : [table, before])),
       touched: [...this.findings.touched],
+      owners: [...this.owners].filter(([table]) => this.searched.has(table)),
       ownBatches: [...this.#ownBatches],
       timerKeys: this.#data.timerKeys.all,
       outcomes: this.#data.outcomes.all,
@@ -203,7 +203,10 @@ export class Redactor {
   /** Redacts a row for which `isEventCopy` is true. Its key may change. */
   copy(table: string, row: Row, names = SAME_NAMES, state = this.last - 1): Row {
     const { offset = state, at, meta } = row as Partial<Pick<AnyBatch, 'offset'>> & Pick<AnyBatch, 'at' | 'meta'>;
-    const origin = { offset, at, meta, isOwn: this.#ownBatches.has(offset) };
+    // A row without an offset, such as a stored result, counts once, however many states have it.
+    const key = 'offset' in row ? undefined : this.#tables.get(table)?.keyOf(row);
+    const site = key === undefined ? { offset } : { offset, row: rowId(table, key) };
+    const origin = { ...site, at, meta, isOwn: this.#ownBatches.has(offset) };
     return redactedCopy(table, row, this.#data, this.#records, origin, names);
   }
 
