@@ -44,7 +44,11 @@ describe.each(['\n', '\r\n', '\r'])('a CSV file whose lines end with %j', (end) 
     ['Nr,Kunde\nk1,Ada\n\nid,name,city\n2,Bob,York\n', [refused('2 could be a row'), '2|Bob|York']],
     ['ada,Ada,Rome,\nid,name,city\n2,Bob,York\n', [refused('1 could be a row'), '2|Bob|York']],
     ['id,name,\n1,Smith,Ada\n2,Bob\n', [refused('2 has 3 cells, and the header 2'), '2|Bob']],
-    ['id,name,\n1,Ada,x\n2,y\n3,Cy,z\n', ['1|Ada', refused('3 has 2 cells, and the header 3'), '3|Cy']],
+    ['id,name,\n1,Ada,\n2,Smith,Bob\n3,Cy,\n', ['1|Ada', refused('3 has 3 cells, and the header 2'), '3|Cy']],
+    [
+      'id,name,city\n1,Oslo,\n2,Bob,York,\n3,Cy,Bern,\n',
+      [refused('2 has 3 cells, and most rows 4'), '2|Bob|York', '3|Cy|Bern'],
+    ],
   ])('has the wrong lines of %j refused', async (text, expected) => {
     expect(await readLines(text)).toEqual(expected);
   });
@@ -67,6 +71,7 @@ describe.each(['\n', '\r\n', '\r'])('a CSV file whose lines end with %j', (end) 
     ['id,name,\n1,Ada\n\n2,Bob\n', ['1|Ada', '2|Bob']],
     ['id,name,,\n1,Ada,\n', ['1|Ada']],
     ['Staff,,\nExported by,Ann,\nMarch 1, 2026\nid,name,city\n1,Ada,York', ['1|Ada|York']],
+    ['# Exported on Monday, March 1, 2026\nid,name,city\n1,Ada,York', ['1|Ada|York']],
     ['Created:,2026-03-01,,,\nid,name\n1,Ada', ['1|Ada']],
     ['id,name\n1,name\nid,id\n', ['1|name', 'id|id']],
   ])('is read from %j', async (text, expected) => {

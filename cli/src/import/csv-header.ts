@@ -29,6 +29,20 @@ const SEPARATORS = [',', ';', '\t', '|'];
 /** The number of records that are searched for a header. */
 const RECORDS_SEARCHED = 50;
 
+/**
+ * The number of cells that each row must have. Some programs end every row with empty cells: those count if most of
+ * the first rows have them.
+ */
+export function rowWidth(beginning: string, { separator, skipped, columns }: Header): number {
+  const rows = recordsOf(beginning, separator, skipped + RECORDS_SEARCHED)
+    .slice(skipped)
+    .filter((cells) => cells.some((cell) => cell !== ''));
+  const isUsual = (width: number): boolean => rows.filter(({ length }) => length === width).length > rows.length / 2;
+  const isPadded = (cells: readonly string[]): boolean =>
+    cells.length > columns.length && cells.slice(columns.length).every((cell) => cell.trim() === '');
+  return rows.find((cells) => isPadded(cells) && isUsual(cells.length))?.length ?? columns.length;
+}
+
 /** Finds the header, which may have a title above it, and with it the separator. */
 export function findHeader(beginning: string, table: readonly Column[], options: HeaderOptions, name: string): Header {
   // The header of an export is not searched for: its names can look like anything else.
@@ -68,13 +82,13 @@ interface Candidate extends Header {
   readonly unknown: readonly string[];
 }
 
-function recordsOf(beginning: string, separator: string): readonly (readonly string[])[] {
+function recordsOf(beginning: string, separator: string, to = RECORDS_SEARCHED): readonly (readonly string[])[] {
   try {
-    return parse(beginning, { ...csvOptions(separator), to: RECORDS_SEARCHED });
+    return parse(beginning, { ...csvOptions(separator), to });
   } catch {
     // A quote that is not closed in this part of the file, or with this separator.
     const complete: string[][] = parse(beginning, { ...csvOptions(separator), skip_records_with_error: true });
-    const lines: string[][] = parse(beginning, { ...csvOptions(separator), quote: null, to: RECORDS_SEARCHED });
+    const lines: string[][] = parse(beginning, { ...csvOptions(separator), quote: null, to });
     return [...complete, ...lines.slice(complete.length)];
   }
 }
@@ -104,24 +118,19 @@ function headersIn(
       .filter((cell, at) => columns[at] === undefined && cell.trim() !== '')
       .map((cell) => cell.trim());
     const isPadded = cells.length > 1 && cells.slice(1).every((cell) => cell.startsWith(' '));
-    const width = widthOf(cells, records.slice(i + 1, i + RECORDS_SEARCHED));
+    const width = cells.findLastIndex((cell) => cell.trim() !== '') + 1;
     const found = columns.slice(0, width).map((column) => (column === 'left out' ? undefined : column));
     return [{ separator, skipped: i + 1, columns: found, isPadded, matches: known.length, width, unknown }];
   });
 }
 
-/** The number of columns of a header. Empty cells at its end count only if most rows have those cells, too. */
-function widthOf(cells: readonly string[], below: readonly (readonly string[])[]): number {
-  const rows = below.filter((row) => row.some((cell) => cell !== ''));
-  if (rows.filter((row) => row.length >= cells.length).length > rows.length / 2) return cells.length;
-  return cells.findLastIndex((cell) => cell.trim() !== '') + 1;
-}
-
 /**
- * Whether a line above the header is a title: one value, or a label that ends with a colon, or a label with values for
- * at most half of the other columns. Unlike most keys, such a label has no digit in its first word.
+ * Whether a line above the header is a title: one value, a sentence with a space after each separator, a label that
+ * ends with a colon, or a label with values for at most half of the other columns. Unlike most keys, such a label has
+ * no digit in its first word.
  */
-export function isTitle(cells: readonly string[], { columns }: Header): boolean {
+export function isTitle(cells: readonly string[], { columns, isPadded }: Header): boolean {
+  if (!isPadded && cells.slice(1).every((cell) => cell === '' || cell.startsWith(' '))) return true;
   const [label = '', ...values] = cells.map((cell) => cell.trim()).filter((cell) => cell !== '');
   if (values.length === 0 || label.endsWith(':')) return true;
   return !/^\S*\d/.test(label) && values.length <= (columns.length - 1) / 2;

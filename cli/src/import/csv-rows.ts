@@ -6,7 +6,7 @@ import { EXIT, Failure } from '../failure.js';
 import { ValueProblem } from '../output/json-values.js';
 import type { TableSchema } from '../data/schema.js';
 import { optionsAdvice } from './advice.js';
-import { findHeader, isTitle, type Header, type HeaderOptions } from './csv-header.js';
+import { findHeader, isTitle, rowWidth, type Header, type HeaderOptions } from './csv-header.js';
 import { invalidCsv, recordsIn, textOf, type Cell, type CsvRecord } from './csv-records.js';
 import { beginningOf, type InputFile } from './input-file.js';
 import type { InputRow } from './input-rows.js';
@@ -30,8 +30,9 @@ const STRAY_QUOTE = 'has a stray quote: put the whole cell in quotes, and double
 /** Reads the rows of a CSV file. */
 export async function* csvRows(file: InputFile, table: TableSchema, style: CsvStyle): AsyncGenerator<InputRow> {
   const columns = columnsOf(table, readingOf(style));
-  const header = findHeader(await beginningOf(file.text(), BEGINNING_LENGTH), columns, style, file.name);
-  const rows = rowsIn(file, header, columns, style);
+  const beginning = await beginningOf(file.text(), BEGINNING_LENGTH);
+  const header = findHeader(beginning, columns, style, file.name);
+  const rows = rowsIn(file, header, new RowReader(header, rowWidth(beginning, header), style), columns, style);
   if (header.problem === undefined) return yield* rows;
   const needs = new Set<string>();
   try {
@@ -49,10 +50,10 @@ export async function* csvRows(file: InputFile, table: TableSchema, style: CsvSt
 async function* rowsIn(
   file: InputFile,
   header: Header,
+  reader: RowReader,
   table: readonly Column[],
   style: CsvStyle,
 ): AsyncGenerator<InputRow, void> {
-  const reader = new RowReader(header, style);
   const options = { separator: header.separator, lengthMax: style.lengthMax, skipsSpaces: reader.trims };
   let done = 0;
   // It takes the CSV library three times as long to tell which cells have quotes, and few files need to know.
@@ -88,23 +89,19 @@ async function* rowsIn(
 interface Survey {
   /** For each column, the decimal mark that its numbers show, if they all show the same. */
   readonly decimalMarks: readonly CellStyle['decimal'][];
-  /** The number of cells in the shortest row that lacks none. Some programs end every row with a separator. */
-  readonly width: number;
 }
 
 async function surveyOf(records: AsyncIterable<CsvRecord>, header: Header): Promise<Survey> {
   const found = header.columns.map(() => new Set<CellStyle['decimal']>());
-  let width = Infinity;
   let index = 0;
   for await (const { cells } of records) {
     if (index++ < header.skipped || cells.length < header.columns.length) continue;
-    if (cells.some((cell) => cell !== '')) width = Math.min(width, cells.length);
     for (const [i, column] of header.columns.entries()) {
       const mark = isNumeric(column) ? decimalMarkOf(textOf(cells[i]!)) : undefined;
       if (mark !== undefined) found[i]!.add(mark);
     }
   }
-  return { decimalMarks: found.map((marks) => (marks.size === 1 ? [...marks][0] : undefined)), width };
+  return { decimalMarks: found.map((marks) => (marks.size === 1 ? [...marks][0] : undefined)) };
 }
 
 function isNumeric(column: Column | undefined): boolean {
@@ -115,11 +112,13 @@ function isNumeric(column: Column | undefined): boolean {
 class RowReader {
   survey: Survey | undefined;
   readonly #columns: readonly (Column | undefined)[];
+  readonly #width: number;
   readonly #style: CellStyle;
   readonly #spaces: CsvStyle['spaces'];
 
-  constructor({ columns, isPadded, separator }: Header, style: CsvStyle) {
+  constructor({ columns, isPadded, separator }: Header, width: number, style: CsvStyle) {
     this.#columns = columns;
+    this.#width = width;
     this.#style = { ...style, separator };
     this.#spaces = style.spaces ?? (isPadded ? 'trim' : undefined);
   }
@@ -136,8 +135,7 @@ class RowReader {
   }
 
   needsSurvey(record: readonly Cell[]): boolean {
-    if (this.survey !== undefined) return false;
-    return record.length > this.#columns.length || record.some((cell, i) => this.#isAmbiguous(textOf(cell), i));
+    return this.survey === undefined && record.some((cell, i) => this.#isAmbiguous(textOf(cell), i));
   }
 
   /** Whether a record is blank. Quoted spaces count as text, which can be a key. */
@@ -149,15 +147,12 @@ class RowReader {
   }
 
   rowOf(cells: readonly Cell[], { line, lastLine }: CsvRecord): InputRow {
-    const width = this.#columns.length;
-    const isPadded =
-      cells.length === this.survey?.width && cells.slice(width).every((cell) => textOf(cell).trim() === '');
-    if (cells.length !== width && !isPadded) {
+    const { length } = this.#columns;
+    const hasExtraValue = cells.length > length && cells.slice(length).some((cell) => textOf(cell).trim() !== '');
+    if (cells.length !== this.#width || hasExtraValue) {
+      const expected = hasExtraValue || this.#width === length ? `the header ${length}` : `most rows ${this.#width}`;
       const end = lastLine > line ? `. Its quotes end in line ${lastLine}` : '';
-      return {
-        line,
-        problem: `has ${cells.length} ${cells.length === 1 ? 'cell' : 'cells'}, and the header ${width}${end}`,
-      };
+      return { line, problem: `has ${cells.length} ${cells.length === 1 ? 'cell' : 'cells'}, and ${expected}${end}` };
     }
     const { row, problems } = this.#read(cells);
     if (problems.length === 0) return { line, row };
