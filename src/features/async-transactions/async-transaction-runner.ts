@@ -32,8 +32,6 @@ interface Call {
   readonly options: AsyncOptions;
   /** The number of batches that `nextId` has appended. */
   taken: number;
-  /** False if the body must not run again because of a backlog of expired rows. */
-  mayLeaveBacklog: boolean;
   /** The erasures since the call began. The call's `meta` must not reintroduce the erased values. */
   readonly erased: ErasuresSince;
   readonly scanned: Map<string, ScannedStream>;
@@ -81,7 +79,6 @@ export class AsyncTransactionRunner {
       body,
       options,
       taken: 0,
-      mayLeaveBacklog: options.retry.times > 0 && (options.commit.expect ?? this.#parts.settings.limits) === undefined,
       erased,
       scanned: new Map(),
       confirmation: this.#writer.beginCall?.(),
@@ -96,14 +93,10 @@ export class AsyncTransactionRunner {
     }
   }
 
-  /** Runs the body again after reading old events or deleting expired rows for it. That does not count as a retry. */
+  /** Runs the body again after reading old events for it. That is no conflict, and does not count as a retry. */
   async #attemptWithOldEvents(call: Call): Promise<Outcome> {
     for (;;) {
       const outcome = await settled(this.#attempt(call));
-      if (outcome.conflict?.needsExpiry === true) {
-        call.mayLeaveBacklog = false;
-        continue;
-      }
       const name = outcome.conflict?.missingStream;
       if (name === undefined) return outcome;
       const { signal } = call.options;
@@ -125,7 +118,7 @@ export class AsyncTransactionRunner {
     if (signal?.aborted === true) throw abortedError(signal);
     // Validate `at` first, so that an invalid time does not expire any rows.
     if (commit.at !== undefined) transactions.prepare({ ...commit, expect: undefined });
-    const backlogged = this.#deleteExpired(call);
+    this.#deleteExpired(call);
     let labels: BatchLabels & { readonly isRepeated: boolean };
     try {
       labels = transactions.prepare(commitOptions(call));
@@ -135,14 +128,14 @@ export class AsyncTransactionRunner {
       if (confirmation.failure !== undefined) throw error;
       return this.#attempt(call);
     }
-    return labels.isRepeated ? this.#repeated(labels) : this.#runBody(call, labels, backlogged);
+    return labels.isRepeated ? this.#repeated(labels) : this.#runBody(call, labels);
   }
 
   #repeated({ id }: BatchLabels): Outcome {
     return { committed: this.#writer.transactOnce(() => undefined, { id }) };
   }
 
-  async #runBody(call: Call, labels: BatchLabels, backlogged: ReadonlySet<string> | undefined): Promise<Outcome> {
+  async #runBody(call: Call, labels: BatchLabels): Promise<Outcome> {
     const { committer, classes } = this.#parts;
     const tx = new OpenAsyncTransaction({
       parts: this.#parts,
@@ -150,7 +143,6 @@ export class AsyncTransactionRunner {
       meta: labels.meta,
       at: call.options.at,
       scanned: call.scanned,
-      backlogged,
       takeId: (...given) => this.#takeId(call, ...given),
     });
     const received = call.confirmation?.isDone === false ? this.#receivedBatches() : undefined;
@@ -184,7 +176,7 @@ export class AsyncTransactionRunner {
       if (slice.isDue()) await slice.pause();
     }
     // From here to the commit there is no `await`, so that no other transaction can run.
-    this.#deleteExpired(call, tx);
+    this.#deleteExpired(call);
     if (tx.failure !== undefined) throw tx.failure;
     conflict ??= this.#finishCheck(tx, check);
     if (conflict !== undefined) return { conflict };
@@ -237,17 +229,9 @@ export class AsyncTransactionRunner {
     return log.head - committer.counts.batches;
   }
 
-  /** Deletes the due rows, except a backlog that does not concern the body so far. Returns the tables it concerns. */
-  #deleteExpired({ options, mayLeaveBacklog }: Call, tx?: OpenAsyncTransaction): ReadonlySet<string> | undefined {
+  #deleteExpired({ options }: Call): void {
     const { transactions, expirer } = this.#parts;
-    if (!expirer.isActive) return undefined;
-    let left: ReadonlySet<string> | undefined;
-    const mayLeave = (tables: ReadonlySet<string> | undefined): boolean => {
-      left = tables !== undefined && mayLeaveBacklog && tx?.hasUsedAny(tables) !== true ? tables : undefined;
-      return left !== undefined;
-    };
-    transactions.clock.datedAt(options.at, () => expirer.deleteDue(0, Infinity, mayLeave));
-    return left;
+    if (expirer.isActive) transactions.clock.datedAt(options.at, () => expirer.deleteDue());
   }
 
   /** Commits a sequence's next number in a separate batch, so that it cannot be issued again after a crash. */

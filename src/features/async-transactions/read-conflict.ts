@@ -7,6 +7,4 @@ export interface ReadConflict {
   readonly fields: ErrorFields;
   /** Set if nothing has changed, but the body needs old events of this stream, which have to be read first. */
   readonly missingStream?: string;
-  /** Set if nothing has changed, but the body needs a table for which a backlog of expired rows must be deleted. */
-  readonly needsExpiry?: true;
 }

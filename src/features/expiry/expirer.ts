@@ -30,10 +30,10 @@ const BYTES_MAX = 2 ** 20;
 /** The body of a transaction that only deletes expired rows. */
 const NO_BODY: AnyBody = () => undefined;
 
-/** Decides whether a backlog stays. It gets the affected tables, or undefined if there is no backlog that can stay. */
-type MayLeave = (affected: ReadonlySet<string> | undefined) => boolean;
+/** Decides whether a backlog stays, given the tables that it affects. */
+type MayLeave = (affected: ReadonlySet<string>) => boolean;
 
-const LEAVE_ANY: MayLeave = (affected) => affected !== undefined;
+const LEAVE_ANY: MayLeave = () => true;
 
 /** Deletes rows that have expired, within transactions. */
 export class Expirer {
@@ -83,7 +83,7 @@ export class Expirer {
       if (body === NO_BODY) return undefined;
       if (expects === undefined) return this.deleteDue(this.#rowsMax, Infinity, LEAVE_ANY);
       // Delete all expired rows that the expectations could see.
-      return this.deleteDue(0, Infinity, (affected) => affected !== undefined && !expects(affected));
+      return this.deleteDue(0, Infinity, (affected) => !expects(affected));
     });
     hooks.set('beforeBody', 'expiry', (tx, body) => this.expire(tx, body === NO_BODY ? 'portion' : 'exceptBacklog'));
     hooks.add('storeEvents', (tx, changes) => this.#makeRoom(tx, changes));
@@ -125,8 +125,8 @@ export class Expirer {
       let tables = this.#tables;
       let hasMore = this.#hasMore(tables, left, at);
       const backlog = hasMore && mayLeave !== undefined ? this.#backlogAt(this.timeFor(at)) : undefined;
-      if (mayLeave?.(backlog?.affected) === true) {
-        tables = backlog!.others;
+      if (backlog !== undefined && mayLeave!(backlog.affected)) {
+        tables = backlog.others;
         hasMore = this.#hasMore(tables, left, at);
       }
       if (!hasMore) return Math.max(at, committer.lastAt);

@@ -77,8 +77,12 @@ describe('a backlog of expired rows', () => {
     store.transact((tx) => tx.locks.insert({ id: 0, until: 10 }));
     expire();
     expect(store.transact((tx) => tx.locks.size).result).toBe(0);
-    expect((await store.transactAsync((tx) => tx.locks.size)).result).toBe(0);
-    expect(store.batch(3).changes).toMatchObject([{ table: 'locks' }]);
+    expect(
+      store
+        .transact(addOrder)
+        .changes.map(({ table: name }) => name)
+        .sort(),
+    ).toEqual(['locks', 'orders']);
   });
 
   const bodies: Record<string, (tx: Tx) => unknown> = {
@@ -197,11 +201,6 @@ describe('a backlog of expired rows', () => {
     expect(store.now().sessions.size).toBe(0);
   });
 
-  it('is left by `transactAsync` on other tables', async () => {
-    const { offset, changes } = await withBacklog().transactAsync((tx) => tx.orders.insert({ id: 1, user: 1 }));
-    expect([offset, changes.length]).toEqual([2, 1]);
-  });
-
   it('that arises while an asynchronous body waits makes it run again', async () => {
     const { store, expire } = filled();
     const seen: number[] = [];
@@ -213,9 +212,9 @@ describe('a backlog of expired rows', () => {
     expect(seen).toEqual([ROWS, 0]);
   });
 
-  it('does not make a body without retries run again', async () => {
+  it('is deleted before an asynchronous body runs', async () => {
     let runs = 0;
-    const { result } = await withBacklog().transactAsync((tx) => [++runs, tx.sessions.size], { retry: { times: 0 } });
+    const { result } = await withBacklog().transactAsync((tx) => [++runs, tx.sessions.size]);
     expect(result).toEqual([1, 0]);
   });
 });
