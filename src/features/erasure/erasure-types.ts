@@ -19,15 +19,16 @@ export interface EraseOptions<S extends Tables, N extends keyof S & string> {
    */
   readonly fields?: { readonly [F in keyof RowOf<S[N]>]?: RowOf<S[N]>[F] | undefined };
   /**
-   * The places in which the person's own data are erased too. Data are the person's own if they refer to the row, if a
-   * declaration says so, or if they hold its key, the value of one of its unique fields, or one of `texts`. So are
-   * events, commands and `meta` that were written together with the row, and have one of its values.
+   * The places in which the person's own data are erased too. Data are the person's own if a reference or a declaration
+   * says so, if the person ran their command or is the `actor` of their `meta`, or if a field in `by` holds, as a whole
+   * value or an item of a list, the row's key, one of its unique values or one of `texts`. Several fields in `by` can
+   * also hold a compound key, in its order. For `all:streams`, `by` names prefixes. `by: []` adds no link.
    *
    * | place               | what the person's own data lose                                                          |
    * | ------------------- | ---------------------------------------------------------------------------------------- |
    * | `table.field`       | the field: it is removed, or gets null, `'erased'` or an empty value, or else `value`    |
    * | `event:Type.field`  | the same, also in timers and deliveries                                                  |
-   * | `command:name`      | the recorded input, the stored result, and the user if that is the person                |
+   * | `command:name`      | the recorded input and user, the stored result, and the strings in a timer's input       |
    * | `projection:name`   | the row's strings, in a projection that cannot be recomputed; a row whose key has one    |
    * | `all:meta`          | the row's strings                                                                        |
    * | `all:ids`           | ids of transactions and commands, and keys of timers, become hashes                      |
@@ -36,15 +37,19 @@ export interface EraseOptions<S extends Tables, N extends keyof S & string> {
    * | `all:undefined`     | the row's strings in fields and events that are not defined; rows of dropped tables      |
    *
    * With `fields`, only data that have an erased value lose anything. `all:ids` also covers other people's transactions
-   * and commands, since a hash prevents a repeat as the id did.
+   * and commands, since a hash prevents a repeat as the id did. In `meta`, results, projections and undefined data, an
+   * identifier that is a whole string, and neither a word nor a number, is replaced even without a link.
    */
-  readonly eraseIn?: readonly (string | { readonly place: string; readonly value: unknown })[];
+  readonly eraseIn?: readonly (
+    | string
+    | { readonly place: string; readonly value?: unknown; readonly by?: string | readonly string[] }
+  )[];
   /**
    * The places in which values may stay: because they must, as in invoices, or because other people use the same words
    * there. Besides the places of `eraseIn`, it takes a whole `table` or `event:Type`. A place can be in both lists.
    */
   readonly keep?: readonly string[];
-  /** Further strings that identify the person, such as a full name. They are searched for, and make data their own. */
+  /** Further strings that identify the person, such as a full name. They are searched for, and count for `by`. */
   readonly texts?: readonly string[];
   /** Metadata for the batch of the erasure, as in `transact`. The store adds the property `erases`. */
   readonly meta?: Meta;
@@ -62,6 +67,8 @@ export interface ErasurePlace {
   readonly offsets: readonly number[];
   /** `eraseIn` if that would erase some of them, and `keep` if some would remain even then. */
   readonly options: readonly ('eraseIn' | 'keep')[];
+  /** The fields that have held an identifier of the person, and that `eraseIn` needs as the `by` of this place. */
+  readonly by?: readonly string[];
 }
 
 /** What `erase` has changed, and what it has left. */

@@ -8,7 +8,7 @@ import { recordErasureOffset } from '../../log/system-catalog/erasures.js';
 import { deferredError } from '../references/check-references.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import { changeOf } from '../../txn/writes/row-change.js';
-import { byteSearch, rowSearch } from './texts/byte-search.js';
+import { byteSearch, EVERYTHING, rowSearch } from './texts/byte-search.js';
 import { checkReplacements } from './texts/check-replacements.js';
 import { eraseCopies, eraseUnknownValues } from './redacting/erase-copies.js';
 import type { ErasureParts } from './erasure-parts.js';
@@ -138,7 +138,7 @@ export class PreparedErasure {
     const { places } = this.redactor;
     const { found } = places;
     const site = { offset: history.head };
-    this.#cascaded.report(found);
+    this.#cascaded.report(places);
     for (const { table, key, offset } of this.#referrers.kept)
       found.addDoubt(table, { offset, row: rowId(table, key) });
     for (const { name } of projections.searched) found.addDoubt(inProjection(name), site);
@@ -277,9 +277,10 @@ async function collectTexts({ parts, request, history }: ErasureAttempt): Promis
   const hasOthers = history.hasOtherDefinitions;
   if (hasOthers) await history.forEachWrittenRow(table.name, (row) => texts.addWritten(row), rowSearch([request]));
   const { compared } = texts;
-  if (compared.length === 0) return texts;
-  await history.forEachBatch((batch) => texts.compareBatch(batch), byteSearch(compared));
-  if (hasOthers) await history.forEachWrittenRow(table.name, (row) => texts.compareWritten(row), byteSearch(compared));
+  if (compared?.length === 0) return texts;
+  const search = compared === undefined ? EVERYTHING : byteSearch(compared);
+  await history.forEachBatch((batch) => texts.compareBatch(batch), search);
+  if (hasOthers) await history.forEachWrittenRow(table.name, (row) => texts.compareWritten(row), search);
   if (history.floor > 1) await forEachInSlices(history.rows(table.name), (row) => texts.compareRow(row));
   return texts;
 }

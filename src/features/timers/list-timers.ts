@@ -1,6 +1,7 @@
 import { TIMER_ROWS, TIMER_STATEMENTS, type HasTimerStatements } from './timer-statements.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import type { UntypedTableReader } from '../../engine/views/table-reader.js';
+import { erasedId } from '../../log/erasure/erased-ids.js';
 import { checkTimerKey } from './check-schedule.js';
 import { PARKED_INDEX, timerOf, WAITING_INDEX, type TimerRow } from './timer-row.js';
 import type { ListTimersOptions, Timer } from './timer-types.js';
@@ -58,7 +59,8 @@ export function listTimers(db: State, options: ListTimersOptions = {}): readonly
  */
 export function getTimer(db: State, key: string): Timer | undefined {
   checkTimerKey(key);
-  const row = tableOf(db, 'getTimer').get(key) as TimerRow | undefined;
+  const table = tableOf(db, 'getTimer');
+  const row = (table.get(key) ?? table.get(erasedId(key))) as TimerRow | undefined;
   return row && timerOf(row);
 }
 

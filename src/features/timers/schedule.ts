@@ -58,8 +58,8 @@ export function schedule<E extends Events, C extends { readonly handler: (...arg
  * command ignores this call, and one that reads timers waits for the server.
  *
  * Undo restores timers like rows. Undoing a cancellation sets the timer again. Undoing `schedule` fails with `Conflict`
- * once the timer has fired or changed, and undoing the batch that fired it does not bring it back. An erasure changes a
- * key that contains erased text, and the timer still fires. Make keys and stream names from ids.
+ * once the timer has fired or changed, and undoing the batch that fired it does not bring it back. If an erasure
+ * hashes a key, the timer still fires, and the old key still finds it. Make keys and stream names from ids.
  *
  * Timers need their event type, and their name in `repeats`. Deploy these to all writers before you schedule such a
  * timer. An older release parks it until the newer one is back.

@@ -2,6 +2,8 @@ import { TIMERS_TABLE } from '../../codecs/schema/table-roles.js';
 import { nameOfId } from '../../codecs/schema-history/schema-history.js';
 import { isPlainObject, sizeOf } from '../../codecs/values/plain-data.js';
 import { unknownFieldsOf } from '../../codecs/values/unknown-fields.js';
+import { erasedId } from '../../log/erasure/erased-ids.js';
+import { erasureOffset } from '../../log/system-catalog/erasures.js';
 import { withNextSerial } from '../../log/system-catalog/timers.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { TIMER_STATEMENTS, type HasTimerStatements, type TimerStatements } from './timer-statements.js';
@@ -94,14 +96,15 @@ export class TimerWriter implements TimerStatements {
 
   unschedule(key: unknown): void {
     checkTimerKey(key);
-    this.#apply((tx, table) => deleteTimer(tx, table, key));
+    this.#apply((tx, table) => deleteTimer(tx, table, storedKey(tx, table, key)));
   }
 
   retry(key: unknown): void {
     checkTimerKey(key);
     this.#apply((tx, table) => {
-      if (table.get(key)?.['parked'] === undefined) return;
-      withNextSerial(tx, (serial) => table.update(key, { parked: undefined, serial }));
+      const stored = storedKey(tx, table, key);
+      if (table.get(stored)?.['parked'] === undefined) return;
+      withNextSerial(tx, (serial) => table.update(stored, { parked: undefined, serial }));
     });
   }
 
@@ -139,7 +142,7 @@ function notBeforeNextRound(tx: OpenTransaction, at: number): number {
 
 function putTimer(tx: OpenTransaction, table: TimerTable, timer: NewTimer): void {
   withNextSerial(tx, (serial) => {
-    const timerKey = timer.timerKey ?? freeKey(table, serial);
+    const timerKey = timer.timerKey === undefined ? freeKey(table, serial) : storedKey(tx, table, timer.timerKey);
     const replaced = table.get(timerKey) as TimerRow | undefined;
     const kept = withOverdueRun(tx, timer, replaced);
     // Delete first: `put` would copy the old event's fields that only another release defines to the new event.
@@ -153,6 +156,12 @@ function deleteTimer(tx: OpenTransaction, table: TimerTable, key: string): void 
   const parked = table.get(key)?.['parked'];
   if (parked !== undefined) tx.bytes -= sizeOf({ parked });
   table.delete(key);
+}
+
+/** The key under which a timer is stored: its hash, if an erasure has replaced it. */
+function storedKey(tx: OpenTransaction, table: TimerTable, key: string): string {
+  if (tx.rules.version < 1 || erasureOffset(tx.storedSequences) === undefined || table.has(key)) return key;
+  return table.has(erasedId(key)) ? erasedId(key) : key;
 }
 
 function freeKey(table: TimerTable, serial: number): string {

@@ -56,7 +56,7 @@ describe.each(Object.entries(DEPLOYMENTS))('%s', (name, deploy) => {
       // The erasure also removes this deletion from the log, before a stopped copy has read it.
       if (random.bool(0.3)) await ask(key, false);
       const { searched } = await deployment.erase(key, {
-        eraseIn: ['projection:contacts', 'command:ask', 'all:results'],
+        eraseIn: ['projection:contacts', { place: 'command:ask', by: 'id' }, 'all:results'],
         texts: [emailOf(key)],
         ...(random.bool(0.5) && { fields: { email: ERASED } }),
       });

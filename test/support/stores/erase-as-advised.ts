@@ -13,9 +13,9 @@ interface Places {
 function advisedBy(error: unknown, { eraseIn = [], keep = [] }: Places = {}): Required<Places> {
   const { code, places } = error as MemoirError;
   if (code !== 'ErasureRefused') throw error;
-  const named = (option: 'eraseIn' | 'keep') =>
-    places!.filter(({ options }) => options.includes(option)).map(({ place }) => place);
-  return { eraseIn: [...eraseIn, ...named('eraseIn')], keep: [...keep, ...named('keep')] };
+  const named = (option: 'eraseIn' | 'keep') => places!.filter(({ options }) => options.includes(option));
+  const linked = named('eraseIn').map(({ place, by }) => (by === undefined ? place : { place, by }));
+  return { eraseIn: [...eraseIn, ...linked], keep: [...keep, ...named('keep').map(({ place }) => place)] };
 }
 
 /** Erases a row, and names the places that a refusal lists. For tests in which the places do not matter. */
@@ -32,7 +32,11 @@ export async function eraseKeeping(store: Eraser, row: unknown, options: object 
   return (await store.erase(row as never, options as never).catch((error: MemoirError) => {
     if (error.code !== 'ErasureRefused') throw error;
     const keep = [...(again.keep ?? []), ...error.places!.map(({ place }) => place)];
-    return eraseKeeping(store, row, { ...again, keep });
+    // A command in `eraseIn` that lacks a link is refused even if it is kept.
+    const unlinked = error.places!.flatMap(({ place }) =>
+      again.keep?.includes(place) === true ? { place, by: [] } : [],
+    );
+    return eraseKeeping(store, row, { ...again, keep, eraseIn: [...(again.eraseIn ?? []), ...unlinked] });
   })) as ErasureReceipt;
 }
 

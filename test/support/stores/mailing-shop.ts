@@ -61,7 +61,7 @@ export function createShop() {
       tx.emit('MailSent', { to: `x${ada}`, text: 'for somebody else' }, { stream: 'mails' });
       tx.emit('Counted', { status: 'active' });
     },
-    { meta: { note: `<${ada}>, not x${ada}` } },
+    { meta: { about: 'c1', note: `<${ada}>, not x${ada}` } },
   );
   return store;
 }

@@ -8,6 +8,7 @@ import {
   withUnknownValues,
   type UnknownValue,
 } from '../../../codecs/evolution/unknown-values.js';
+import { nameOfId } from '../../../codecs/schema-history/schema-history.js';
 import { withUnknownFields } from '../../../codecs/values/unknown-fields.js';
 
 const PREFIX = '\0';
@@ -35,6 +36,13 @@ export function splitInline(inlined: Row): { readonly object: Row; readonly valu
     object: Object.fromEntries(entries.filter(([name]) => !isInlineName(name))),
     values: inline.map(([name, value]) => ({ path: [], id: name.slice(PREFIX.length), value })),
   };
+}
+
+/** Returns an object with its inlined unknown values under the names that they were written with. */
+export function withWrittenNames(inlined: Row): Row {
+  const { object, values } = splitInline(inlined);
+  if (values.length === 0) return object;
+  return { ...Object.fromEntries(values.map(({ id, value }) => [nameOfId(id), value])), ...object };
 }
 
 export interface InlineChange {

@@ -1,4 +1,5 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
+import { systemTableOfRow } from '../../../codecs/schema/table-roles.js';
 import type { AnyBatch, AnyChange } from '../../../log/batch.js';
 import { ERASED_TEXT } from '../../../log/erasure/erased-ids.js';
 import { withoutRecording } from '../../../log/batches/command-record.js';
@@ -13,8 +14,9 @@ import { fixedTextsOf } from '../texts/fixed-texts.js';
 import { foldCase } from '../texts/letter-case.js';
 import { isLongEnough, textsIn } from '../texts/old-texts.js';
 import { textFinder, type FindTexts } from '../texts/text-search.js';
-import type { FoundPlaces, Site } from './found-places.js';
-import { fieldsOf, IN_IDS, IN_META, IN_STREAMS, inCommand, nameOf, type Place } from './place-names.js';
+import type { Site } from './found-places.js';
+import type { PlaceEraser } from './place-eraser.js';
+import { fieldsOf, IN_IDS, IN_META, IN_RESULTS, IN_STREAMS, inCommand, nameOf, type Place } from './place-names.js';
 
 /** The most occurrences that are remembered of each text. */
 const SITES_MAX = 1000;
@@ -87,14 +89,20 @@ export class CascadedTexts {
     const { engine, settings } = this.#parts;
     if (row === undefined || this.#texts.size === 0 || settings.derivedTables.has(table)) return;
     const site = { offset, row: rowId(table, key) };
+    if (systemTableOfRow(table, row)?.copies === 'outcomes')
+      return void this.#search([row['value'], row['refusal']], IN_RESULTS, site);
     for (const field of fieldsOf(engine.tables.get(table)?.definition.shape))
       for (const text of this.#search(row[field], [table, field], site))
         text.isForeign ||= table === text.table || since < text.since;
   }
 
-  report(found: FoundPlaces): void {
-    for (const { sites, isForeign } of this.#texts.values())
-      if (!isForeign) for (const [place, site] of sites.values()) found.add(place, site, 'keep');
+  report(places: PlaceEraser): void {
+    for (const { sites, isForeign } of this.#texts.values()) {
+      for (const [place, site] of isForeign ? [] : sites.values()) {
+        places.found.add(place, site, 'keep');
+        if (place === IN_RESULTS && !places.isNamed(place)) places.found.add(place, site, 'eraseIn');
+      }
+    }
   }
 
   /** Returns the texts that are new at this site. */

@@ -5,20 +5,16 @@
 
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import type { Shape } from '../../../codecs/shapes/shape.js';
-import { tupleOf } from '../../../log/batch.js';
+import { equalPlain } from '../../../codecs/values/equality.js';
 import { ERASED_TEXT, erasedId, isErasedId } from '../../../log/erasure/erased-ids.js';
 import { placeholder } from '../older-schemas/dropped-values.js';
-import type { ErasurePlan, FieldValue } from '../targets/erasure-plan.js';
+import type { ErasurePlan, ErasedPlace, FieldValue } from '../targets/erasure-plan.js';
 import { WITHOUT_CODEC } from '../texts/fixed-texts.js';
-import { isCount, namesIn, valueId, valuesIn } from '../texts/plain-values.js';
+import { valueId, valuesIn, withStrings } from '../texts/plain-values.js';
 import { TextReplacer } from '../texts/text-replacer.js';
 import { FoundPlaces, type Site } from './found-places.js';
+import { isNumeric, Links, OWN, type Link, type SeenField } from './links.js';
 import { IN_IDS, IN_STREAMS, nameOf, type Place } from './place-names.js';
-
-/** Whether data are the person's. `maybe` means that they have its key, but as a number or a word, maybe by chance. */
-export type Link = 'own' | 'maybe' | 'none';
-
-const ONE_WORD = /^\p{L}+$/u;
 
 export class PlaceEraser {
   readonly found = new FoundPlaces();
@@ -27,30 +23,20 @@ export class PlaceEraser {
   /** Also the short and shared texts, which are searched for only in the person's own data. */
   readonly all: TextReplacer;
   readonly isWholeRow: boolean;
-  readonly #eraseIn: ReadonlyMap<string, FieldValue>;
-  readonly #identifiers: ReadonlySet<unknown>;
-  /** The identifiers that also count within a longer string. A single word, such as "mark", does not. */
-  readonly #identifiersInTexts: TextReplacer;
-  readonly #keyParts: readonly string[];
-  /** Finds each part of the key within strings. Small numbers are too common to search for. */
-  readonly #keyInTexts: readonly TextReplacer[];
+  readonly links: Links;
+  readonly #eraseIn: ReadonlyMap<string, ErasedPlace>;
   readonly #values: ReadonlySet<string>;
 
-  constructor({ texts, spared, keys, values, eraseIn, patches: [erased] }: ErasurePlan) {
+  constructor(plan: ErasurePlan) {
+    const { texts, spared, values, eraseIn, patches } = plan;
     this.distinctive = new TextReplacer(
       texts.filter(({ isEverywhere }) => isEverywhere),
       spared,
     );
     this.all = new TextReplacer(texts, spared);
-    this.isWholeRow = erased.fields === undefined;
-    this.#eraseIn = new Map(eraseIn.map((one) => [one[0], one]));
-    this.#identifiers = new Set(keys);
-    const inTexts = keys.filter((key) => !ONE_WORD.test(key)).map((old) => ({ old, by: '' }));
-    this.#identifiersInTexts = new TextReplacer(inTexts, spared);
-    this.#keyParts = tupleOf(erased.key).map(valueId);
-    this.#keyInTexts = this.#keyParts.map(
-      (old) => new TextReplacer(isCount(Number(old)) ? [] : [{ old, by: '', isExact: true }], spared),
-    );
+    this.isWholeRow = patches[0].fields === undefined;
+    this.links = new Links(plan, this.all);
+    this.#eraseIn = new Map(eraseIn.map((one) => [one.place, one]));
     this.#values = new Set(values);
   }
 
@@ -62,74 +48,96 @@ export class PlaceEraser {
     return [...this.#eraseIn.keys()].some((place) => place.startsWith(`${owner}.`));
   }
 
-  /** @param isOwnBatch true if the data were written together with the erased row, and no other row of its table */
-  linkOf(data: unknown, isOwnBatch = false): Link {
-    const values = valuesIn(data);
-    const all = [...values, ...namesIn(data)];
-    if (values.some((value) => this.#identifiers.has(value)) || this.#identifiersInTexts.isIn(all)) return 'own';
-    const ids = all.map(valueId);
-    const hasKey = this.#keyParts.every((part, i) => ids.includes(part) || this.#keyInTexts[i]!.isIn(all));
-    if (isOwnBatch && (hasKey || this.hasValue(data, 'own'))) return 'own';
-    return hasKey ? 'maybe' : 'none';
+  /** True if `eraseIn` names the place, and the data are the person's own there. */
+  reaches(place: Place, link: Link): boolean {
+    const named = this.#eraseIn.get(nameOf(place));
+    return named !== undefined && (link.isOwn || this.links.holds(link, named.by ?? []));
   }
 
-  hasValue(data: unknown, link: Link, fixed = WITHOUT_CODEC): boolean {
-    if ((link === 'own' ? this.all : this.distinctive).isIn(data, fixed)) return true;
-    return link !== 'none' && this.#values.size > 0 && valuesIn(data).some((one) => this.#values.has(valueId(one)));
+  hasValue(data: unknown, { search }: Link, fixed = WITHOUT_CODEC): boolean {
+    if ((search === 'all' ? this.all : this.distinctive).isIn(data, fixed)) return true;
+    return search !== 'none' && this.#values.size > 0 && valuesIn(data).some((one) => this.#values.has(valueId(one)));
   }
 
   /** True if undeclared data about a whole row have more than its key and its strings. That may be personal, too. */
-  hasUnknownValue(data: unknown, link: Link): boolean {
+  hasUnknownValue(data: unknown, { search }: Link): boolean {
     const isKnown = (value: unknown): boolean =>
-      value === ERASED_TEXT || this.#keyParts.includes(valueId(value)) || this.all.isIn(value);
-    return this.isWholeRow && link !== 'none' && !valuesIn(data).every(isKnown);
+      value === ERASED_TEXT || this.links.keyParts.includes(valueId(value)) || this.all.isIn(value);
+    return this.isWholeRow && search !== 'none' && !valuesIn(data).every(isKnown);
+  }
+
+  /** Records data that stay, with the option that would let the call pass. */
+  report(place: Place, link: Link, site: Site): void {
+    const isErasable = !this.reaches(place, link) && (link.isOwn || this.#advisedField(place, link) !== undefined);
+    this.found.add(place, site, isErasable ? 'eraseIn' : 'keep', this.#advisedField(place, link));
   }
 
   /** True if a value is to be erased as a whole. Otherwise, records it if it has an erased value. */
   erases(place: Place, value: unknown, link: Link, site: Site | undefined, fixed = WITHOUT_CODEC): boolean {
-    if (!this.hasValue(value, link, fixed)) return false;
-    if (link === 'own' && this.isNamed(place)) return true;
-    if (site !== undefined) this.found.add(place, site, link === 'own' ? 'eraseIn' : 'keep');
+    if (this.reaches(place, link)) return this.hasValue(value, OWN, fixed);
+    if (site !== undefined && this.hasValue(value, link, fixed)) this.report(place, link, site);
     return false;
   }
 
-  /** True if the person's own data lose a field. With the whole row, they lose it whatever its value is. */
-  losesField(place: Place, value: unknown, fixed = WITHOUT_CODEC): boolean {
-    return value !== undefined && this.isNamed(place) && (this.isWholeRow || this.hasValue(value, 'own', fixed));
+  /** True if data lose a field. With the whole row, the person's own data lose it whatever its value is. */
+  losesField(place: Place, value: unknown, link: Link, fixed = WITHOUT_CODEC): boolean {
+    return value !== undefined && this.reaches(place, link) && (this.isWholeRow || this.hasValue(value, OWN, fixed));
   }
 
   /** The new value of a field that `losesField`. */
   replacement(place: readonly [string, string], data: Row, shape: Shape): FieldValue {
     const [, field] = place;
-    const [, given] = this.#eraseIn.get(nameOf(place))!;
-    const value = given === undefined ? placeholder(shape, field, data) : given;
+    const { value = placeholder(shape, field, data) } = this.#eraseIn.get(nameOf(place))!;
     return value === undefined ? [field] : [field, value];
   }
 
-  /** Erases the person's strings within data that have no fields to name, such as `meta`. */
+  /** Erases the person's strings within data whose fields are no places, such as `meta`, and records what stays. */
   withoutTexts<A>(place: string, data: A, link: Link, site: Site, fixed = WITHOUT_CODEC): A {
-    if (!this.hasValue(data, link, fixed)) return data;
-    const erased = link === 'own' ? this.all.replace(data, fixed) : data;
-    if (this.hasValue(erased, link, fixed)) this.found.add(place, site, 'keep');
-    if (erased === data || this.isNamed(place)) return erased;
-    this.found.add(place, site, 'eraseIn');
-    return data;
+    const isReached = this.reaches(place, link);
+    if (!this.hasValue(data, isReached ? OWN : link, fixed)) return data;
+    const erased = this.isNamed(place) ? this.replace(data, isReached, fixed) : data;
+    const seen = this.#advisedField(place, link);
+    const asAdvised = this.replace(data, isReached || link.isOwn || seen !== undefined, fixed);
+    if (this.hasValue(asAdvised, link, fixed)) this.found.add(place, site, 'keep');
+    if (!equalPlain(asAdvised, erased)) this.found.add(place, site, 'eraseIn', seen);
+    return erased;
+  }
+
+  /** The person's own data lose the erased texts. Other data lose only whole values that identify the person. */
+  replace<A>(data: A, isOwn: boolean, fixed = WITHOUT_CODEC): A {
+    if (isOwn) return this.all.replace(data, fixed);
+    return withStrings(data, (text) => (this.links.isUnmistakable(text) ? this.all.replace(text, fixed) : text));
   }
 
   /** Erases the id of a transaction or a command. Anybody's may be erased, since its hash still prevents a repeat. */
   id(id: string, site?: Site): string {
-    const isFound = !isErasedId(id) && this.hasValue(id, this.linkOf(id));
-    return isFound && this.erases(IN_IDS, id, 'own', site) ? erasedId(id) : id;
+    const isFound = !isErasedId(id) && this.hasValue(id, this.links.of(id));
+    return isFound && this.erases(IN_IDS, id, OWN, site) ? erasedId(id) : id;
   }
 
-  /** True if a stream loses its name. It is the person's if an identifier follows its prefix, as in `user-ada`. */
+  /** True if a stream loses its name: the key follows its prefix, or any identifier follows a prefix in `by`. */
   losesStream(name: string | undefined, site?: Site): boolean {
-    if (name === undefined || isErasedId(name) || !this.all.occursIn(name)) return false;
-    return this.erases(IN_STREAMS, name, this.linkOf(partsOfStream(name)), site);
+    if (name === undefined || isErasedId(name)) return false;
+    const { links } = this;
+    const [prefix, rest] = partsOfStream(name);
+    const hasKey = this.isWholeRow && links.isKey(rest);
+    if (!hasKey && !this.all.occursIn(name)) return false;
+    const isAnyPrefix = this.#eraseIn.get(IN_STREAMS)?.by === undefined && links.isKey(rest) && !isNumeric(rest);
+    const link = isAnyPrefix || links.of(name).isOwn ? OWN : links.of({ [prefix]: rest }, false, name);
+    if (hasKey && this.reaches(IN_STREAMS, link)) return true;
+    if (hasKey && site !== undefined && link.seen?.isDoubtful === false) this.report(IN_STREAMS, link, site);
+    return this.erases(IN_STREAMS, name, link, site);
+  }
+
+  /** The field to advise for `by`. Once the caller has chosen one, a match by chance suggests no other. */
+  #advisedField(place: Place, link: Link): SeenField | undefined {
+    const hasChosen = this.#eraseIn.get(nameOf(place))?.by !== undefined;
+    return this.reaches(place, link) || (hasChosen && link.seen?.isDoubtful === true) ? undefined : link.seen;
   }
 }
 
-/** The name of a stream, and what follows its prefix. */
-export function partsOfStream(name: string | undefined): readonly unknown[] {
-  return [name, name?.replace(/^[\p{L}\p{N}]*./u, '')];
+/** The prefix of a stream's name, and what follows the character after it. */
+export function partsOfStream(name = ''): readonly [prefix: string, rest: string] {
+  const [prefix] = /^[\p{L}\p{N}]*/u.exec(name)!;
+  return [prefix, name.slice(prefix.length + 1)];
 }

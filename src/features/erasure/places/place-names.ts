@@ -2,10 +2,12 @@
 
 import type { Shape } from '../../../codecs/shapes/shape.js';
 import { copyPlain, isPlainObject } from '../../../codecs/values/plain-data.js';
+import { groupBy } from '../../../platform/collections/maps.js';
 import { checkOptions, MemoirError, show } from '../../../platform/errors.js';
 import type { ErasureParts } from '../erasure-parts.js';
 import { followersOf } from '../refolding/followers.js';
-import type { FieldValue } from '../targets/erasure-plan.js';
+import type { ErasedPlace, RowPatch } from '../targets/erasure-plan.js';
+import { isNumeric } from './links.js';
 
 export const IN_META = 'all:meta';
 export const IN_IDS = 'all:ids';
@@ -31,15 +33,16 @@ export function fieldsOf(shape: Shape | undefined): readonly string[] {
   return shape?.kind === 'record' ? shape.fields.map(({ name }) => name) : [];
 }
 
-/** The places that a call names. Those in `eraseIn` come with their replacement, if the caller gives one. */
+/** The places that a call names. */
 export interface NamedPlaces {
-  readonly eraseIn: readonly FieldValue[];
+  readonly eraseIn: readonly ErasedPlace[];
   readonly keep: readonly string[];
 }
 
 /** @throws `OptionInvalid` */
-export function checkPlaces(parts: ErasureParts, eraseIn: unknown, keep: unknown): NamedPlaces {
+export function checkPlaces(parts: ErasureParts, row: RowPatch, eraseIn: unknown, keep: unknown): NamedPlaces {
   const { erasable, fields, others } = placesOf(parts);
+  const linked = linkedOwners(parts, row.table);
   const check = (option: string, name: unknown, known: readonly string[]): string => {
     // The store does not know the commands of its servers. A misspelt one leaves the right one unnamed.
     if (typeof name === 'string' && (known.includes(name) || /^command:./.test(name))) return name;
@@ -47,23 +50,56 @@ export function checkPlaces(parts: ErasureParts, eraseIn: unknown, keep: unknown
     const forms = `table.field, event:Type.field, command:name, projection:name, ${GENERAL.join(', ')}`;
     throw new MemoirError('OptionInvalid', `${option}: ${show(name)} ${why}. Places are ${forms}`, { path: option });
   };
-  const withValue = (one: unknown): FieldValue => {
-    if (!isPlainObject(one)) return [check('eraseIn', one, [...erasable, ...fields])];
-    checkOptions('a place in eraseIn', one, ['place', 'value']);
-    const place = check('eraseIn', one['place'], [...erasable, ...fields]);
-    if (!fields.includes(place))
-      throw new MemoirError('OptionInvalid', `eraseIn: only a field takes a value, not ${place}`, { path: 'eraseIn' });
-    return one['value'] === undefined ? [place] : [place, copyPlain(one['value'], 'OptionInvalid')];
+  const erasedPlace = (given: unknown): ErasedPlace => {
+    const one = isPlainObject(given) ? given : { place: given };
+    checkOptions('a place in eraseIn', one, ['place', 'value', 'by']);
+    const place = check('eraseIn', one['place'], [...erasable, ...fields.keys()]);
+    const owner = fields.get(place);
+    if (one['value'] !== undefined && owner === undefined) throw invalid(`only a field takes a value, not ${place}`);
+    const value = one['value'] === undefined ? {} : { value: copyPlain(one['value'], 'OptionInvalid') };
+    if (one['by'] !== undefined) {
+      const by: readonly unknown[] = [one['by']].flat();
+      const isField = (name: unknown): name is string =>
+        typeof name === 'string' &&
+        (owner === undefined || [...fields.keys(), ...others].includes(nameOf([owner, name])));
+      if (place !== IN_IDS && by.every(isField)) return { place, ...value, by };
+      throw invalid(`\`by\` must name fields of ${owner ?? place}, got ${show(one['by'])}`);
+    }
+    if (owner !== undefined && !linked.has(owner))
+      throw invalid(
+        `no reference or declaration links ${owner} to ${row.table}, so ${place} would stay as it is. Add the field ` +
+          `that says whose the data are: { place: '${place}', by: 'field' }. A dry run without the place advises one`,
+      );
+    if (place === IN_STREAMS && isNumeric(row.key))
+      throw invalid(`a number can be any table's key. Add the prefix, for user-7: { place: '${place}', by: 'user' }`);
+    return { place, ...value };
   };
   const named = {
-    eraseIn: listOf('eraseIn', eraseIn).map(withValue),
-    keep: listOf('keep', keep).map((one) => check('keep', one, [...erasable, ...fields, ...others])),
+    eraseIn: listOf('eraseIn', eraseIn).map(erasedPlace),
+    keep: listOf('keep', keep).map((one) => check('keep', one, [...erasable, ...fields.keys(), ...others])),
   };
-  if (parts.settings.rules.version < 1 && named.eraseIn.some(([place]) => place === IN_IDS)) {
-    const message = `eraseIn: nodes of memoir 0.12 would repeat a command whose id is erased. Activate a newer release`;
-    throw new MemoirError('OptionInvalid', message, { path: 'eraseIn' });
-  }
-  return named;
+  if (parts.settings.rules.version < 1 && named.eraseIn.some(({ place }) => place === IN_IDS))
+    throw invalid('nodes of memoir 0.12 would repeat a command whose id is erased. Activate a newer release');
+  // A place can be listed again, as when the advice of a refusal is added.
+  const merged = Array.from(groupBy(named.eraseIn, ({ place }) => place).values(), (all) =>
+    all.reduce((a, b) => ({ ...a, ...b, ...(a.by && b.by && { by: [...new Set([...a.by, ...b.by])] }) })),
+  );
+  return { ...named, eraseIn: merged };
+}
+
+function invalid(message: string): MemoirError {
+  return new MemoirError('OptionInvalid', `eraseIn: ${message}`, { path: 'eraseIn' });
+}
+
+/** The tables and event types whose data can belong to a row of `table`, by references and declarations. */
+function linkedOwners({ engine, settings }: ErasureParts, table: string): ReadonlySet<string> {
+  const linked = new Set([table]);
+  for (const target of linked)
+    for (const name of engine.tables.keys())
+      if (settings.references.from(name).some((one) => one.target === target)) linked.add(name);
+  for (const [type, { personal = [] }] of settings.events)
+    if (personal.some((rule) => linked.has(rule.table))) linked.add(inEvent(type));
+  return linked;
 }
 
 function listOf(option: string, given: unknown = []): readonly unknown[] {
@@ -71,14 +107,16 @@ function listOf(option: string, given: unknown = []): readonly unknown[] {
   throw new MemoirError('OptionInvalid', `${option} must be a list of places, got ${show(given)}`, { path: option });
 }
 
-/** `others` can only be kept: whole tables and event types, and primary keys. */
-function placesOf(parts: ErasureParts): Record<'erasable' | 'fields' | 'others', readonly string[]> {
+/** `fields` come with their table or event type. `others` can only be kept: whole ones, and primary keys. */
+function placesOf(parts: ErasureParts) {
   const { engine, settings } = parts;
-  const fields: string[] = [];
+  const fields = new Map<string, string>();
   const others: string[] = [];
   const add = (owner: string, shape: Shape, key: readonly string[]): void => {
     others.push(owner);
-    for (const field of fieldsOf(shape)) (key.includes(field) ? others : fields).push(nameOf([owner, field]));
+    for (const field of fieldsOf(shape))
+      if (key.includes(field)) others.push(nameOf([owner, field]));
+      else fields.set(nameOf([owner, field]), owner);
   };
   for (const [name, { definition }] of engine.tables)
     if (!settings.derivedTables.has(name)) add(name, definition.shape, definition.primaryKey);

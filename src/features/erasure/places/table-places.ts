@@ -10,7 +10,8 @@ import type { StoredTable } from '../older-schemas/stored-names.js';
 import { rowId, type RowPatch } from '../targets/erasure-plan.js';
 import type { RowPatches } from '../targets/row-patches.js';
 import { fixedTextsOf } from '../texts/fixed-texts.js';
-import type { Link, PlaceEraser } from './place-eraser.js';
+import { OWN, type Link } from './links.js';
+import type { PlaceEraser } from './place-eraser.js';
 import { fieldsOf, IN_UNDEFINED } from './place-names.js';
 
 /** Searches the fields of the program's tables, and finds the patches for those that `eraseIn` names. */
@@ -47,11 +48,11 @@ export class TablePlaces {
   collectRow(table: string, key: unknown, row: Row, offset: number): void {
     const fields = this.named.get(table);
     if (fields === undefined || this.#erased.isGone(table, key, offset)) return;
-    if (this.#linkOf(table, key, row, offset) !== 'own') return;
+    const link = this.#linkOf(table, key, row, offset);
     const { shape } = this.#parts.engine.tables.get(table)!.definition;
     for (const field of fields) {
       const value = getOwn(row, field);
-      if (!this.#places.losesField([table, field], value, fixedTextsOf(shape))) continue;
+      if (!this.#places.losesField([table, field], value, link, fixedTextsOf(shape))) continue;
       const replacement = this.#places.replacement([table, field], row, shape);
       const patch = { table, key, fields: [replacement], where: [[field, value] as const] };
       const known = getOrInsert(this.#patches, rowId(table, key), () => []);
@@ -66,7 +67,7 @@ export class TablePlaces {
     const { shape, primaryKey } = definition;
     const fixed = fixedTextsOf(shape);
     const row = withUnknownFields(left);
-    if (!this.#places.hasValue(row, 'own', fixed)) return;
+    if (!this.#places.hasValue(row, OWN, fixed)) return;
     const link = this.#linkOf(name, key, given, offset);
     const site = { offset, row: rowId(name, key) };
     for (const [stored, value] of Object.entries(row)) {
@@ -75,18 +76,20 @@ export class TablePlaces {
       // A row that was stored without the field shows its default, and cannot hold a replacement.
       if (shape.kind === 'record' && shape.fields.some((one) => one.name === field && equalPlain(one.fallback, value)))
         continue;
-      const isErasable = field !== undefined && link === 'own' && !primaryKey.includes(field);
-      const option = isErasable && !this.#places.isNamed([name, field]) ? 'eraseIn' : 'keep';
-      this.#places.found.add(field === undefined ? IN_UNDEFINED : [name, field], site, option);
+      if (field !== undefined && !primaryKey.includes(field)) this.#places.report([name, field], link, site);
+      else this.#places.found.add(field === undefined ? IN_UNDEFINED : [name, field], site, 'keep');
     }
   }
 
-  /** A row is also the person's if it is the erased row, or refers to one. */
+  /** A row is the person's if it is the erased row, or refers to one. */
   #linkOf(table: string, key: unknown, row: Row, offset: number): Link {
     const isErased = (name: string, id: unknown): boolean =>
       id !== undefined && this.#erased.at(name, id, offset).some(({ where }) => where === undefined);
     const references = this.#parts.settings.references.from(table);
-    if (isErased(table, key) || references.some((one) => isErased(one.target, referencedKey(one, row)))) return 'own';
-    return this.#places.linkOf(row);
+    if (isErased(table, key) || references.some((one) => isErased(one.target, referencedKey(one, row)))) return OWN;
+    const link = this.#places.links.of(row);
+    // Its references say whose the row is, so a match by chance suggests no other link.
+    const isOthers = references.some(({ target }) => this.#erased.hasTable(target));
+    return isOthers && link.seen?.isDoubtful === true ? { ...link, seen: undefined } : link;
   }
 }

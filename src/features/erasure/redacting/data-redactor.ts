@@ -7,6 +7,7 @@ import { releaseTooOld, type MemoirError } from '../../../platform/errors.js';
 import type { ErasureParts } from '../erasure-parts.js';
 import type { Findings } from '../findings.js';
 import type { StoredEventType } from '../older-schemas/stored-names.js';
+import { FOREIGN, OWN } from '../places/links.js';
 import { partsOfStream, type PlaceEraser } from '../places/place-eraser.js';
 import { fieldsOf, IN_META, IN_UNDEFINED, inEvent } from '../places/place-names.js';
 import { DeclaredFields } from '../targets/declared-fields.js';
@@ -92,10 +93,10 @@ export class DataRedactor {
     const given = givenMeta(masked);
     if (Object.keys(given).length === 0) return masked;
     const isDeclared = this.declared.isOwn(this.#settings.personalMeta, meta, undefined, site.offset);
-    const link = isDeclared ? 'own' : places.linkOf(given, site.isOwn);
+    const link = isDeclared || places.links.identifies(given['actor']) ? OWN : places.links.of(given, site.isOwn);
     const erased = places.withoutTexts(IN_META, given, link, site);
     // Only `meta` that names the person counts here. Otherwise it may describe someone else, such as a clerk.
-    if (!this.#isMetaDeclared && places.hasUnknownValue(given, places.linkOf(given)))
+    if (!this.#isMetaDeclared && places.hasUnknownValue(given, places.links.of(given)))
       places.found.add(IN_META, site, 'keep');
     if (erased === given) return masked;
     return { ...Object.fromEntries(Object.entries(masked).filter(([name]) => !Object.hasOwn(given, name))), ...erased };
@@ -107,7 +108,7 @@ export class DataRedactor {
   }
 
   #undefinedEvent({ data, stream }: AnyEvent, origin: Origin): Row {
-    const link = this.places.linkOf([data, partsOfStream(stream)], origin.isOwn);
+    const link = this.places.links.of(data, origin.isOwn, [stream, partsOfStream(stream)]);
     if (this.places.hasUnknownValue(data, link)) this.places.found.add(IN_UNDEFINED, origin, 'keep');
     return this.places.withoutTexts(IN_UNDEFINED, data, link, origin);
   }
@@ -120,8 +121,9 @@ export class DataRedactor {
     const isDeclared = declared.isOwn(personal, current, event.stream, origin.offset);
     const fixed = fixedTextsOf(shape);
     const mayChange = isDeclared || places.namesFieldOf(inEvent(stored.name!));
-    if (!mayChange && !places.hasValue([current, event.data], 'own', fixed)) return event.data;
-    const link = isDeclared ? 'own' : places.linkOf([current, event.data, partsOfStream(event.stream)], origin.isOwn);
+    if (!mayChange && !places.hasValue([current, event.data], OWN, fixed)) return event.data;
+    const context = [event.data, event.stream, partsOfStream(event.stream)];
+    const link = isDeclared ? OWN : places.links.of(current, origin.isOwn, context);
     const fields = declared.replacements(personal, current, event.stream, origin.offset);
     this.#findings.hasDeclaredValues ||= withFields(current, fields, shape) !== current;
     const ofOthers = declared.fieldsOfOthers(personal, current, event.stream, origin.offset);
@@ -129,23 +131,25 @@ export class DataRedactor {
     for (const [field, value] of Object.entries(current)) {
       if (fields.some(([name]) => name === field)) continue;
       const place = [inEvent(stored.name!), field] as const;
-      const ofField = ofOthers.includes(field) ? 'none' : link;
-      if (ofField === 'own' && places.losesField(place, value, fixed))
-        named.push(places.replacement(place, current, shape));
+      const ofField = ofOthers.includes(field) ? FOREIGN : link;
+      if (places.losesField(place, value, ofField, fixed)) named.push(places.replacement(place, current, shape));
       else if (places.hasValue(value, ofField, fixed))
         places.erases(fieldsOf(shape).includes(field) ? place : IN_UNDEFINED, value, ofField, origin, fixed);
     }
     const masked = declared.event(event, current, [...fields, ...named], definition, stored, origin);
     if (equalPlain(current, event.data)) return masked;
-    const texts = link === 'own' ? places.all : places.distinctive;
+    // For undefined data, `by` names stored fields.
+    const ofStored = isDeclared ? OWN : places.links.of(event.data, origin.isOwn, [current, context]);
+    const isReached = places.reaches(IN_UNDEFINED, ofStored);
+    const texts = isReached || link.search === 'all' ? places.all : places.distinctive;
     const erased = withoutHiddenTexts(masked, texts, stored.fixed ?? WITHOUT_CODEC, toCurrent);
     // A migration step can read a stored field that has a value, and show only a part of it.
     const isShown = (name: string): boolean =>
       fieldsOf(shape).some((one) => stored.namesOf(one).includes(name) && places.hasValue(current[one], link, fixed));
     if (Object.entries(erased).some(([name, value]) => texts.isIn(value, stored.fixed) && !isShown(name)))
       places.found.add(IN_UNDEFINED, origin, 'keep');
-    if (erased === masked || (link === 'own' && places.isNamed(IN_UNDEFINED))) return erased;
-    places.found.add(IN_UNDEFINED, origin, link === 'own' ? 'eraseIn' : 'keep');
+    if (erased === masked || isReached) return erased;
+    places.report(IN_UNDEFINED, ofStored, origin);
     return masked;
   }
 }

@@ -1,6 +1,8 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import { COMMAND_IDS, OUTCOMES } from '../../../codecs/schema/table-roles.js';
 import type { AnyBatch } from '../../../log/batch.js';
+import { textsIn } from '../texts/old-texts.js';
+import type { RowPatches } from '../targets/row-patches.js';
 
 /**
  * Tracks the outcomes of recorded commands whose declared fields are erased. An outcome can quote those fields in a
@@ -26,6 +28,17 @@ export class ErasedOutcomes {
   addFrom({ changes }: AnyBatch): void {
     for (const { table, after } of changes)
       if (after !== undefined && (table === OUTCOMES || table === COMMAND_IDS)) this.#ids.add(idOf(table, after));
+  }
+
+  /** Adds a result that copies an erased row, if its command has written that row, and no other of its table. */
+  addIfCopy(batch: AnyBatch, patches: RowPatches): void {
+    const { offset, changes } = batch;
+    const outcome = changes.find(({ table, after }) => after && (table === OUTCOMES || table === COMMAND_IDS))?.after;
+    if (outcome === undefined) return;
+    const gone = changes.filter(({ table, key, after }) => patches.isGone(table, key, after ? offset : offset - 1));
+    if (changes.some((change) => !gone.includes(change) && gone.some(({ table }) => table === change.table))) return;
+    const written = new Set(textsIn(gone.map(({ before, after }) => [before, after])));
+    if ([...textsIn(outcome['value'])].some((text) => written.has(text))) this.addFrom(batch);
   }
 
   has(table: string, row: Row): boolean {

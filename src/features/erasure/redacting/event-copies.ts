@@ -8,6 +8,7 @@ import { changeInline } from '../older-schemas/inline-values.js';
 import type { StoredNames } from '../older-schemas/stored-names.js';
 import { commandOfTimer, type CommandData, type TimerRow } from '../../timers/timer-row.js';
 import { erasedCommandKey, erasedId, ERASED_TEXT, isErasedId } from '../../../log/erasure/erased-ids.js';
+import { FOREIGN, OWN } from '../places/links.js';
 import { IN_IDS, IN_RESULTS, IN_UNDEFINED } from '../places/place-names.js';
 import { ERASED_DIGEST } from '../../sessions/outcomes.js';
 import type { RecordRedactor } from './record-redactor.js';
@@ -70,7 +71,7 @@ function withRedactedData(row: EventRow, redactor: DataRedactor, origin: Origin,
   // A declared field is replaced as a whole.
   const nested = (value: unknown, field: string): unknown => {
     if (isChanged && redactor.personalFields(stored).includes(field)) return undefined;
-    const link = isChanged ? 'own' : redactor.places.linkOf([row.data, value]);
+    const link = isChanged ? OWN : redactor.places.links.of(row.data, false, value);
     return redactor.places.withoutTexts(IN_UNDEFINED, value, link, origin);
   };
   return changeInline(row, { object, nested }, 'data');
@@ -85,7 +86,7 @@ function fieldsOfEvent(given: Row, row: EventRow, redactor: DataRedactor, origin
     parked !== undefined &&
     (row !== given ||
       meta !== row.meta ||
-      places.erases(IN_RESULTS, parked['error'], places.linkOf([row.data, parked['error']]), origin));
+      places.erases(IN_RESULTS, parked['error'], places.links.of(contentOf(row), false, parked['error']), origin));
   return {
     meta: timerKeys.inMeta(meta, origin, contentOf(given), contentOf(row)),
     id: row.id && places.id(row.id, origin),
@@ -101,8 +102,10 @@ function contentOf(row: Row): unknown {
 
 /** Other people's deliveries keep their keys: with a new one, the receiver would not recognise a repeat. */
 function fieldsOfDelivery({ key }: DeliveryRow, isChanged: boolean, { places }: DataRedactor, origin: Origin): Row {
-  const redact = (id: string): string =>
-    !isErasedId(id) && places.erases(IN_IDS, id, isChanged ? 'own' : places.linkOf(id), origin) ? erasedId(id) : id;
+  const redact = (id: string): string => {
+    const link = isChanged || places.links.of(id).search === 'all' ? OWN : FOREIGN;
+    return !isErasedId(id) && places.erases(IN_IDS, id, link, origin) ? erasedId(id) : id;
+  };
   // Redact only the batch id, the last part of `effect:time:place:id`.
   return { key: key.replace(/(?<=^(?:[^:]*:){3}).*/s, redact) };
 }
@@ -114,11 +117,20 @@ function fieldsOfOutcome(table: string, row: Row, redactor: DataRedactor, origin
   const { user, id } = row as { readonly user: string; readonly id?: string };
   const { code, ...details } = (refusal ?? {}) as Row;
   const isActor = redactor.losesActor(user, origin.offset);
-  const link = isActor ? 'own' : places.linkOf([user, value, details]);
-  const losesUser = isActor || places.erases(IN_RESULTS, user, places.linkOf(user), origin);
+  const isUser = isActor || places.links.identifies(user);
+  const link = isUser ? OWN : places.links.of(value ?? details, false, user);
+  const ofUser = isUser ? OWN : FOREIGN;
+  const losesUser =
+    isActor || places.losesField(IN_RESULTS, user, ofUser) || places.erases(IN_RESULTS, user, ofUser, origin);
   const losesId = id !== undefined && places.id(id, origin) !== id;
   const isErased = losesUser || redactor.outcomes.has(table, row);
   const loses = (data: unknown): boolean => isErased || places.erases(IN_RESULTS, data, link, origin);
+  const erasedValue = (): unknown => {
+    // A result that has no link, such as a list of all users, loses only the whole identifiers.
+    if (!isErased && !link.isOwn && link.seen === undefined)
+      return places.withoutTexts(IN_RESULTS, value, link, origin);
+    return loses(value) ? ERASED_TEXT : value;
+  };
   const [newUser, newId] =
     id !== undefined && !isErasedId(id) && (losesUser || losesId)
       ? erasedCommandKey(user, id)
@@ -127,7 +139,7 @@ function fieldsOfOutcome(table: string, row: Row, redactor: DataRedactor, origin
     user: newUser,
     id: newId,
     digest: isErased && digest !== undefined ? ERASED_DIGEST : digest,
-    value: value !== undefined && loses(value) ? ERASED_TEXT : value,
+    value: value === undefined ? undefined : erasedValue(),
     refusal: Object.keys(details).length > 0 && loses(details) ? { code } : refusal,
   };
 }

@@ -5,10 +5,11 @@ import { ERASED_TEXT } from '../../../log/erasure/erased-ids.js';
 import type { StoredRecording, StoredRule } from '../../recorded-commands/stored-record.js';
 import type { CommandData } from '../../timers/timer-row.js';
 import type { Findings } from '../findings.js';
-import type { Link } from '../places/place-eraser.js';
+import { OWN, type Link } from '../places/links.js';
 import { inCommand } from '../places/place-names.js';
 import type { RecordedRules } from '../targets/recorded-rules.js';
 import { withFields } from '../targets/row-patches.js';
+import { withStrings } from '../texts/plain-values.js';
 import type { DataRedactor, Origin } from './data-redactor.js';
 
 /** The input or the user of a record, with the declarations that still apply to it. */
@@ -35,8 +36,8 @@ export class RecordRedactor {
     const place = inCommand(record.name);
     const user = this.#user(record, origin);
     const given = { data: record.input, rules: record.inputRules };
-    const isUser = (user.data as Row)['id'] !== record.user.id;
-    const link = isUser ? 'own' : this.#linkOf(given, record.user.id, origin);
+    const isUser = (user.data as Row)['id'] !== record.user.id || places.links.identifies(record.user.id);
+    const link = isUser ? OWN : this.#linkOf(given, record.user.id, origin);
     let input = this.#withoutDeclared(given, origin.offset);
     const left = [input.data, input.rules?.map(({ key }) => key)];
     if (this.#losesUndeclared(place, input, link, origin) || places.erases(place, left, link, origin))
@@ -52,15 +53,22 @@ export class RecordRedactor {
     return isSame ? record : markedAsErased({ ...record, ...parts } as StoredRecording);
   }
 
-  /** Redacts the data of a timer that runs a command. The input keeps its form, so that the command can still run. */
+  /** Redacts the data of a timer that runs a command. The input keeps its form, and loses whole strings. */
   timerData(name: string, data: CommandData, origin: Origin): CommandData {
     const { places } = this.#data;
     const { input: given, inputRules: rules } = data;
     const link = this.#linkOf({ data: given, rules }, undefined, origin);
     const { data: declared, rules: inputRules } = this.#withoutDeclared({ data: given, rules }, origin.offset);
     const place = inCommand(name);
-    if (rules === undefined && places.hasUnknownValue(given, link)) places.found.add(place, origin, 'keep');
-    const input = places.withoutTexts(place, declared, link, origin);
+    // Without a declaration, any string may be personal.
+    const losesAll = rules === undefined && places.isWholeRow;
+    const blank = (text: string): string => (losesAll || places.all.isIn(text) ? ERASED_TEXT : text);
+    const erased = places.all.replace(withStrings(declared, blank));
+    const remains = (one: unknown): boolean =>
+      places.hasValue(one, link) || (rules === undefined && places.hasUnknownValue(one, link));
+    const input = places.reaches(place, link) ? erased : declared;
+    if (remains(input)) places.report(place, link, origin);
+    if (remains(erased)) places.found.add(place, origin, 'keep');
     if (input === given && inputRules === rules) return data;
     this.#findings.hasDeclaredValues ||= rules !== undefined;
     return inputRules === undefined ? { input } : { input, inputRules };
@@ -77,16 +85,16 @@ export class RecordRedactor {
   }
 
   #linkOf({ data, rules = [] }: Declared, user: unknown, { offset, isOwn }: Origin): Link {
-    if (rules.some((rule) => this.#rules.applies(rule, offset))) return 'own';
-    return this.#data.places.linkOf([user, data], isOwn);
+    if (rules.some((rule) => this.#rules.applies(rule, offset))) return OWN;
+    return this.#data.places.links.of(data, isOwn, user);
   }
 
   /** As `PlaceEraser.erases`, for an input without a declaration: no search can tell which values are personal. */
   #losesUndeclared(place: string, { data, rules }: Declared, link: Link, origin: Origin): boolean {
     const { places } = this.#data;
     if (rules !== undefined || !places.hasUnknownValue(data, link)) return false;
-    if (link === 'own' && places.isNamed(place)) return true;
-    places.found.add(place, origin, link === 'own' ? 'eraseIn' : 'keep');
+    if (places.reaches(place, link)) return true;
+    places.report(place, link, origin);
     return false;
   }
 
@@ -97,7 +105,11 @@ export class RecordRedactor {
     const redacted = this.#withoutDeclared({ data: user, rules: userRules }, origin.offset);
     const { id = ERASED_TEXT } = redacted.data as Row;
     if (id !== user.id || actor !== String(id)) return { data: { id: id === user.id ? actor : id }, rules: undefined };
-    const link = this.#linkOf({ data: user, rules: userRules }, undefined, { ...origin, isOwn: false });
+    // `by` names fields of the input, so the user's other fields count as a list of values.
+    const others = Object.entries(user).flatMap(([field, value]) => (field === 'id' ? [] : [value]));
+    const link = places.links.identifies(id)
+      ? OWN
+      : this.#linkOf({ data: others, rules: userRules }, id, { ...origin, isOwn: false });
     if (!places.erases(inCommand(name), redacted.data, link, origin)) return redacted;
     return { data: { id: places.hasValue(id, link) ? ERASED_TEXT : id }, rules: undefined };
   }

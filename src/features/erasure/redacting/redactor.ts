@@ -23,7 +23,8 @@ import { keyId, rowId, type CommittedPlan, type ErasurePlan, type RowPatch } fro
 import { isEventCopy, redactedCopy } from './event-copies.js';
 import { Findings } from '../findings.js';
 import { PlaceEraser } from '../places/place-eraser.js';
-import { IN_UNDEFINED, inProjection } from '../places/place-names.js';
+import { isNumeric, OWN } from '../places/links.js';
+import { IN_RESULTS, IN_UNDEFINED, inProjection } from '../places/place-names.js';
 import { TablePlaces } from '../places/table-places.js';
 import { fixedTextsOf } from '../texts/fixed-texts.js';
 import { patchedRow, RowPatches, withFields } from '../targets/row-patches.js';
@@ -137,6 +138,7 @@ export class Redactor {
     const record = storedRecordOf(batch.meta);
     const rest = record === undefined ? batch : createBatch({ ...batch, meta: withoutRecording(batch.meta) });
     const origin = this.#originOf(rest, names);
+    if (this.places.isNamed(IN_RESULTS)) this.#data.outcomes.addIfCopy(batch, this.patches);
     if (record === undefined) return this.#batchWithoutRecord(rest, origin, names);
     let erased = this.#records.record(record, origin);
     if (this.#records.erasesDeclared(record, erased, batch.offset)) {
@@ -211,7 +213,7 @@ export class Redactor {
   #patched(row: Row, patch: RowPatch, table: StoredTable, offset: number): Row {
     const { name, namesOf, droppedAs, withoutDropped, removed, fixed } = table;
     const inUndefined = (value: unknown): unknown =>
-      this.places.withoutTexts(IN_UNDEFINED, value, 'own', { offset }, fixed);
+      this.places.withoutTexts(IN_UNDEFINED, value, OWN, { offset }, fixed);
     const isErasedRow = patch === this.patches.all[0];
     const erased = patch.where === undefined ? patch.fields!.map(([field]) => field) : [];
     const replaced = [...erased.flatMap(namesOf), ...erased.flatMap(droppedAs)];
@@ -266,14 +268,16 @@ export class Redactor {
     }
     if (!places.all.isIn(whole, fixed)) return row;
     const site = { offset, row: rowId(name, key) };
-    if (!places.erases(inProjection(projection), whole, places.linkOf(withUnknownFields(given)), site, fixed))
-      return row;
+    const place = inProjection(projection);
+    // The key of a projection's row says what it is about.
+    const link = places.links.isUnmistakable(key) ? OWN : places.links.of(withUnknownFields(given));
+    if (places.withoutTexts(place, whole, link, site, fixed) === whole) return row;
+    const replace = <A>(value: A): A => places.replace(value, places.reaches(place, link), fixed);
     this.findings.changedBySearch.add(name);
-    if (places.all.isIn(key, fixed)) {
+    if (replace(key) !== key) {
       this.findings.removedBySearch.add(name);
       return undefined;
     }
-    const replace = <A>(value: A): A => places.all.replace(value, fixed);
     return changeInline(row, { object: replace, nested: replace });
   }
 
@@ -288,7 +292,7 @@ export class Redactor {
     const inTable = changes.filter((change) => names.table(change.table)?.name === table);
     // The batch is about the erased row only if it changed no other row of the table, whose strings it may contain.
     const isOwn = inTable.length === 1 && this.#isErasedKey(inTable[0]!.key);
-    if (isOwn && (this.places.hasValue([meta, events], 'own') || changes.some((change) => this.#hasEventCopy(change))))
+    if (isOwn && (this.places.hasValue([meta, events], OWN) || changes.some((change) => this.#hasEventCopy(change))))
       this.#ownBatches.add(offset);
     // The event and the `meta` of a timer come from the batch that has scheduled it.
     const fired = changes.find((change) => isFiring(batch, change))?.before;
@@ -334,9 +338,10 @@ export class Redactor {
   }
 
   #createSearch(): ByteSearch {
-    // A byte search cannot find a key that is stored as a number, or that a declaration computes.
-    const isNumeric = tupleOf(this.#plan.patches[0].key).every((part) => String(Number(part)) === part);
-    if (this.#hasRules || isNumeric) return EVERYTHING;
+    // A byte search cannot find an identifier that is stored as a number, or a key that a declaration computes.
+    const { keys, eraseIn } = this.#plan;
+    const hasNumber = tupleOf(this.#plan.patches[0].key).every(isNumeric) || keys.some(isNumeric);
+    if (this.#hasRules || hasNumber || eraseIn.some(({ by }) => by !== undefined)) return EVERYTHING;
     const patches = this.patches.all.filter(({ table }) => this.#tables.has(table));
     const rows = rowSearch(patches.map(({ table, key }) => ({ table: this.#tables.get(table)!, key })));
     const texts = byteSearch([...this.#plan.texts.map(({ old }) => old), ...this.#plan.keys]);

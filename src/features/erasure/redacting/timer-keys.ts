@@ -2,6 +2,7 @@ import { isPlainObject } from '../../../codecs/values/plain-data.js';
 import type { Meta } from '../../../log/batch.js';
 import { erasedId, isErasedId } from '../../../log/erasure/erased-ids.js';
 import type { Site } from '../places/found-places.js';
+import { OWN } from '../places/links.js';
 import type { PlaceEraser } from '../places/place-eraser.js';
 import { IN_IDS } from '../places/place-names.js';
 import type { ErasurePlan } from '../targets/erasure-plan.js';
@@ -9,7 +10,7 @@ import { lostTexts } from '../texts/old-texts.js';
 import { TextReplacer } from '../texts/text-replacer.js';
 
 /**
- * Erases the keys of the person's own timers: other people's must stay, or the program could not cancel them. A key
+ * Erases the keys of the timers that mention the person. The program still finds such a timer by its old key. A key
  * that is erased in one version of a timer is erased in all, and in the `meta` of the batch that fires it.
  */
 export class TimerKeys {
@@ -32,13 +33,13 @@ export class TimerKeys {
     if (isErasedId(key)) return key;
     // The key may be made of a declared field of the event, whose value the erased row need never have had.
     const lost = before === after ? [] : lostTexts(before, after).map((old) => ({ old, by: '' }));
-    const link = before === after ? places.linkOf([key, before]) : 'own';
+    const link = before === after ? places.links.of(before, false, key) : OWN;
     if (!places.hasValue(key, link) && !(lost.length > 0 && new TextReplacer(lost).isIn(key))) return key;
-    if (link === 'own' && places.isNamed(IN_IDS)) {
+    if (link.search === 'all' && places.isNamed(IN_IDS)) {
       this.#erased.add(key);
       return erasedId(key);
     }
-    places.found.add(IN_IDS, site, link === 'own' ? 'eraseIn' : 'keep');
+    places.found.add(IN_IDS, site, link.search === 'all' ? 'eraseIn' : 'keep');
     return key;
   }
 

@@ -7,6 +7,7 @@ import { projectionsIn } from '../../../log/system-catalog/projection-versions.j
 import { MemoirError } from '../../../platform/errors.js';
 import type { ErasureParts } from '../erasure-parts.js';
 import { isEventCopy } from './event-copies.js';
+import { OWN } from '../places/links.js';
 import type { PlaceEraser } from '../places/place-eraser.js';
 import { IN_UNDEFINED } from '../places/place-names.js';
 import type { StoredNames } from '../older-schemas/stored-names.js';
@@ -59,7 +60,7 @@ export class UndefinedTables {
     const whole = withUnknownFields(row);
     if (names.isDropped(table)) {
       if (copy !== row || this.projection !== undefined) return undefined;
-      if (!isCopy && places.erases(IN_UNDEFINED, whole, places.linkOf(whole), { offset })) return undefined;
+      if (!isCopy && places.erases(IN_UNDEFINED, whole, places.links.of(whole), { offset })) return undefined;
     } else if (copy !== row) {
       if (this.#metadata.capture().unknown.has(table, key)) throw copyError(table, row);
       const { primaryKey } = systemTableOfRow(table, row)!;
@@ -84,7 +85,7 @@ export class UndefinedTables {
   #search(table: string, row: Row, offset: number): void {
     const { places } = this.#redactor;
     const whole = withUnknownFields(row);
-    if (!isEventCopy(table, row) && places.hasValue(whole, 'own') && places.hasValue(whole, places.linkOf(whole)))
+    if (!isEventCopy(table, row) && places.hasValue(whole, OWN) && places.hasValue(whole, places.links.of(whole)))
       places.found.add(IN_UNDEFINED, { offset }, 'keep');
   }
 

@@ -18,6 +18,14 @@ export interface OldText {
 /** A field with its new value, or without one if it is removed. */
 export type FieldValue = readonly [name: string, value?: unknown];
 
+/** A place in `eraseIn`. */
+export interface ErasedPlace {
+  readonly place: string;
+  readonly value?: unknown;
+  /** The fields that say whose the data are. */
+  readonly by?: readonly string[];
+}
+
 /** How the history of a row changes. */
 export interface RowPatch {
   readonly table: string;
@@ -39,12 +47,12 @@ export interface ErasurePlan {
   readonly texts: readonly OldText[];
   /** Values of other rows that contain one of the texts. Occurrences of these values are left intact. */
   readonly spared: readonly string[];
-  /** The strings that make data the person's own: the parts of the key, unique values, and the option `texts`. */
+  /** The `valueId`s that identify the person: the parts of the key, unique values, and the option `texts`. */
   readonly keys: readonly string[];
   /** The `valueId`s of the erased values that data with the key of the row must not keep. */
   readonly values: readonly string[];
-  /** The places that the caller has named, with their replacements. */
-  readonly eraseIn: readonly FieldValue[];
+  /** The places that the caller has named. */
+  readonly eraseIn: readonly ErasedPlace[];
   /** The tables of projections whose rows are searched for the texts, in all states or in those before an offset. */
   readonly searched: readonly (readonly [table: string, before?: number])[];
   /** See `Findings`. This and the following members are set once the history is redacted. */

@@ -47,7 +47,7 @@ export function checkErasure(parts: ErasureParts, target: unknown, options: unkn
     key: copyPlain(key, 'RowInvalid'),
     fields: fields && { ...fields },
     texts: [...(texts as readonly string[])],
-    ...checkPlaces(parts, eraseIn, keep),
+    ...checkPlaces(parts, { table: table.name, key }, eraseIn, keep),
     meta: parts.transactions.prepare(meta === undefined ? {} : { meta }).meta,
     isDryRun: checkFlag('dryRun', dryRun),
   };

@@ -69,6 +69,11 @@ export class OldTexts {
   #finders: ReadonlyMap<string, FindTexts> | undefined;
   /** For each case-folded text, the values of other rows that contain it in the same field. */
   readonly #others = new Map<string, Set<string>>();
+  readonly #uniqueFields: readonly string[];
+  /** The values of the row's unique fields, by `valueId`. */
+  readonly #unique = new Map<string, unknown>();
+  /** The `valueId`s of those that another row has had. */
+  readonly #reused = new Set<string>();
 
   /** @param replacements the declared replacement values. Like literals, they are never personal data */
   constructor(erased: ErasedValues, replacements: readonly unknown[] = []) {
@@ -76,12 +81,16 @@ export class OldTexts {
     this.#neutral = new Set(valuesIn([key, fields, replacements, ERASED_TEXT, 0]).map(valueId));
     this.#erased = erased;
     this.#id = keyId(table.name, key);
+    this.#uniqueFields = table.definition.indexes.flatMap(({ unique, named }) =>
+      unique && named.length === 1 ? named : [],
+    );
     this.#literals = new Set([...fixedTextsOf(table.definition.shape).literals, ...textsIn(replacements)]);
   }
 
-  /** The texts that are looked for in other rows. */
-  get compared(): readonly string[] {
-    return [...this.#found.keys(), ...this.#keyParts().keys()];
+  /** The texts that are looked for in other rows; undefined if other values are, too. */
+  get compared(): readonly string[] | undefined {
+    const values = [...this.#found.keys(), ...this.#keyParts().keys(), ...this.#unique.values()];
+    return values.every((value) => typeof value === 'string') ? values : undefined;
   }
 
   /** Collects the texts of the row. */
@@ -106,6 +115,9 @@ export class OldTexts {
   addRow(row: Row | undefined, literals = this.#literals): void {
     const { fields: erased } = this.#erased;
     this.hasRow ||= row !== undefined;
+    for (const value of this.#uniqueValuesOf(row ?? {}))
+      if (!this.#neutral.has(valueId(value)) && !this.#literals.has(value as string))
+        this.#unique.set(valueId(value), value);
     for (const [field, value] of Object.entries(row === undefined ? {} : withUnknownFields(row))) {
       const isKept = erased !== undefined && !Object.hasOwn(erased, field);
       if (!isKept) for (const one of valuesIn(value)) if (this.#isTelling(one)) this.#values.add(valueId(one));
@@ -144,12 +156,18 @@ export class OldTexts {
     this.#compare(row, this.#erased.table.keyOf(row));
   }
 
+  #uniqueValuesOf(row: Row): readonly unknown[] {
+    return valuesIn(this.#uniqueFields.map((field) => getOwn(row, field)).filter((value) => !isPlainObject(value)));
+  }
+
   #isErased(key: unknown): boolean {
     return keyId(this.#erased.table.name, key) === this.#id;
   }
 
   #compare(given: Row, key: unknown): void {
     const row = withUnknownFields(given);
+    for (const id of this.#uniqueValuesOf(row).map(valueId))
+      if (this.#unique.has(id) && !this.#isErased(key)) this.#reused.add(id);
     this.#finders ??= this.#createFinders();
     for (const [field, find] of this.#finders) {
       for (const value of textsIn(getOwn(row, field))) {
@@ -170,19 +188,15 @@ export class OldTexts {
   }
 
   plan(): TextPlan {
-    const { texts: given, table } = this.#erased;
+    const { texts: given } = this.#erased;
     const own = [...this.#found.keys()].filter((old) => !given.includes(old)).map((old) => this.#oldText(old));
     const chosen = given.map((old) => ({ old, by: this.#replacementOf(old), isEverywhere: true }));
     const ofOthers = [...this.#others.values()].flatMap((values) => [...values]);
-    const uniqueFields = table.definition.indexes.flatMap(({ unique, named }) =>
-      unique && named.length === 1 ? named : [],
-    );
-    const isUnique = ({ old, isEverywhere }: OldText): boolean =>
-      isEverywhere && uniqueFields.some((field) => this.#found.get(old)!.has(field));
+    const unique = [...this.#unique.keys()].filter((id) => !this.#reused.has(id));
     const keyParts = [...this.#keyParts().keys()].filter((part) => !this.#isShared(part));
     return {
       ...this.#withEncodings([...own, ...chosen], ofOthers),
-      keys: [...keyParts, ...own.filter(isUnique).map(({ old }) => old), ...given],
+      keys: [...keyParts, ...unique, ...given],
       values: [...this.#values],
     };
   }

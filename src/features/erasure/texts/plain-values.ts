@@ -21,6 +21,15 @@ export function valuesIn(data: unknown): readonly unknown[] {
   return data === undefined || data === null || data === '' || typeof data === 'boolean' ? [] : [data];
 }
 
+/** Changes the strings in plain data. Returns the same data if none changes. */
+export function withStrings<A>(data: A, change: (text: string) => string): A {
+  if (typeof data === 'string') return change(data) as A;
+  if (!Array.isArray(data) && !isPlainObject(data)) return data;
+  const entries = Object.entries(data).map(([name, value]) => [name, withStrings<unknown>(value, change)] as const);
+  if (entries.every(([name, value]) => Object.is(value, (data as Record<string, unknown>)[name]))) return data;
+  return (Array.isArray(data) ? entries.map(([, value]) => value) : Object.fromEntries(entries)) as A;
+}
+
 /** Converts a result of `valuesIn` to a string, so that 7 and '7' compare equal. */
 export function valueId(value: unknown): string {
   if (value instanceof Date) return value.toJSON();

@@ -18,7 +18,7 @@ import { OwnedFolder } from '../../../support/folders/temporary-folders.js';
 import { runs } from '../../../support/setup/runs.js';
 
 const Person = t.strict({ id: t.string, email: t.string, age: t.Int });
-const people = table(Person, { primaryKey: 'id', indexes: { byEmail: ['email'] } });
+const people = table(Person, { primaryKey: 'id', indexes: { byEmail: { on: ['email'], unique: true } } });
 const NOBODY = { to: 'nobody', words: [] };
 const Greeted = event(t.strict({ person: t.string, to: t.string, words: t.array(t.string) }), {
   personal: { table: 'people', key: 'person', fields: NOBODY, from: { to: 'email', words: 'email' } },
@@ -45,7 +45,7 @@ const copies = projection({
   },
 });
 const definitions = { tables: { people }, events, projections: [copies] };
-const eraseIn = ['all:ids', 'all:meta'];
+const eraseIn = ['all:ids', { place: 'all:meta', by: 'by' }];
 type Person = t.TypeOf<typeof Person>;
 
 const person = fc.constantFrom('pa', 'pb', 'pc');

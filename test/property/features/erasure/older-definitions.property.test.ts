@@ -90,7 +90,7 @@ it('erasing data of older schemas leaves no erased value in files, and the same 
               n,
               ...(release > 0 && { more: `more ${n}` }),
             };
-            await store.transact((tx) => tx.rows.put(row), { id: `put ${mail}`, meta: { by: mail } });
+            await store.transact((tx) => tx.rows.put(row), { id: `put ${mail}`, meta: { actor: key, by: mail } });
           }
           if (what === 'save' && store.head > 0) await store.saveSnapshot();
           if (what !== 'erase' || !mails.has(key)) continue;

@@ -39,7 +39,10 @@ const seen = projection({
 });
 const definitions = { tables: { people, orders }, events, projections: [cities, sizes, best, buyers, seen] } as const;
 
-const eraseIn = ['event:Seen.person', 'event:Seen.secret', 'projection:seen'];
+const eraseIn = [
+  ...['event:Seen.person', 'event:Seen.secret'].map((place) => ({ place, by: 'person' })),
+  'projection:seen',
+];
 
 type Row = Readonly<Record<string, unknown>>;
 type View = Readonly<Record<string, { scan(): Iterable<Row> }>> & { close(): void };

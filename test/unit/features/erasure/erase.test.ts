@@ -52,7 +52,7 @@ describe('erasing fields of a row', () => {
         fields: { email: 'gone@example.org' },
         meta: { actor: 'admin' },
         texts: [old, ada],
-        eraseIn: ['all:ids', 'all:meta', 'all:streams'],
+        eraseIn: ['all:ids', { place: 'all:meta', by: 'about' }, { place: 'all:streams', by: 'mails' }],
         keep: ['tickets'],
       },
     );
@@ -61,7 +61,7 @@ describe('erasing fields of a row', () => {
       id: expect.stringMatching(/^erased:/),
       meta: { actor: 'gone@example.org' },
     });
-    expect(store.batch(3).meta).toEqual({ note: `<gone@example.org>, not x${ada}` });
+    expect(store.batch(3).meta).toEqual({ about: 'c1', note: `<gone@example.org>, not x${ada}` });
     const [mail, other, counted] = store.batch(3).events;
     expect(mail).toEqual({
       type: 'MailSent',
@@ -310,12 +310,13 @@ describe('a store from which values are erased', () => {
       tx.emit('MailSent', { to: ada as t.Branded<string, Address> });
     });
     const target = { table: 'customers', key: 'c1' } as const;
-    await expect(store.erase(target, { eraseIn: ['event:MailSent.to'] })).rejects.toMatchObject({
+    const to = { place: 'event:MailSent.to', by: 'to' };
+    await expect(store.erase(target, { eraseIn: [to] })).rejects.toMatchObject({
       code: 'EventInvalid',
       event: 'MailSent',
     });
     expect([store.head, store.batch(1).events[0]?.data.to]).toEqual([1, ada]);
-    await store.erase(target, { eraseIn: [{ place: 'event:MailSent.to', value: 'nobody@example.org' }] });
+    await store.erase(target, { eraseIn: [{ ...to, value: 'nobody@example.org' }] });
     expect(store.batch(1).events[0]?.data.to).toBe('nobody@example.org');
     store.check();
   });

@@ -170,12 +170,15 @@ describe('a projection that follows a store', () => {
   it('goes on after an erasure in a table that it does not read, and loses the texts in `meta`', async () => {
     const store = create();
     using follower = await store.project(kinds);
-    store.transact((tx) => tx.people.insert({ id: 'p1', city: 'York' }), { meta: { from: 'York' } });
+    store.transact((tx) => tx.people.insert({ id: 'p1', city: 'York' }), { meta: { actor: 'p1', from: 'York' } });
     await follower.waitFor(1);
     await store.erase(p1, { eraseIn: ['all:meta'] });
     store.transact((tx) => tx.items.insert({ id: 'b', kind: 'York' }));
     await follower.waitFor(store.head);
-    expect([follower.now().kinds.get('York')?.n, follower.batch(1).meta]).toEqual([1, { from: 'erased' }]);
+    expect([follower.now().kinds.get('York')?.n, follower.batch(1).meta]).toEqual([
+      1,
+      { actor: 'erased', from: 'erased' },
+    ]);
   });
 
   it('tells its subscribers the correction as a change', async () => {
@@ -199,7 +202,8 @@ describe('a projection that follows a store', () => {
     fill(store as never);
     await follower.waitFor(store.head);
     store.compact(store.head);
-    expect((await eraseAsAdvised(store, p1, YORK)).searched).toEqual(['visits']);
+    const eraseIn = [{ place: 'projection:visits', by: 'city' }];
+    expect((await eraseAsAdvised(store, p1, { ...YORK, eraseIn })).searched).toEqual(['visits']);
     await follower.waitFor(store.head);
     expect([...follower.now().visits.scan()]).toEqual([{ city: 'New York', n: 1 }]);
   });

@@ -3,7 +3,10 @@ import { createStore, effects, event, projection, table, undoStacks } from 'memo
 import { describe, expect, it } from 'vitest';
 import { eraseAsAdvised } from '../../../support/stores/erase-as-advised.js';
 
-const users = table(t.strict({ id: t.string, email: t.string }), { primaryKey: 'id', indexes: { byEmail: ['email'] } });
+const users = table(t.strict({ id: t.string, email: t.string }), {
+  primaryKey: 'id',
+  indexes: { byEmail: { on: ['email'], unique: true } },
+});
 const orders = table(t.strict({ id: t.string, user: t.string }), {
   primaryKey: 'id',
   references: { user: { fields: ['user'], to: () => users, onDelete: 'cascade' } },

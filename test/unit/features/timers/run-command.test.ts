@@ -316,7 +316,10 @@ describe('an erasure', () => {
 
   it('is refused if an undeclared input has a value that no search finds', async () => {
     const { store } = mailing({}, { person: 'p1', email: 'ada@example.com', age: 36 });
-    const erasing = store.erase({ table: 'people', key: 'p1' }, { eraseIn: ['command:mail', 'all:ids'] });
+    const erasing = store.erase(
+      { table: 'people', key: 'p1' },
+      { eraseIn: [{ place: 'command:mail', by: 'person' }, 'all:ids'] },
+    );
     expect(await refusedPlaces(erasing)).toEqual({ 'command:mail': 'keep' });
   });
 

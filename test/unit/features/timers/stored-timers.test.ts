@@ -77,7 +77,8 @@ describe('stored timers', () => {
 
   it('lose erased values in all their fields, and still fire', async () => {
     const { manual, clock, refused } = reminders();
-    const store = createStore({ ...manual, events: { Reminded: event(events.Reminded, { personal: [] }) } });
+    const personal = { table: 'people', key: () => 'p', fields: {} };
+    const store = createStore({ ...manual, events: { Reminded: event(events.Reminded, { personal }) } });
     const email = 'ada@example.org';
     refused.add(`1 ${email}`);
     store.transact((tx) => tx.people.insert({ id: 'p', email }));

@@ -69,7 +69,7 @@ describe('an erasure that would leave values', () => {
     const erasing = refusedPlaces(store.erase(FIRST));
     await Promise.resolve();
     store.transact((tx) => tx.tasks.insert({ id: 't1', title: `Write to ${EMAIL}` }));
-    expect(await erasing).toEqual({ 'tasks.title': 'eraseIn' });
+    expect(await erasing).toEqual({ 'tasks.title': 'keep' });
   });
 
   it('finds numbers in data about the row, and not in those about others', async () => {
@@ -100,7 +100,7 @@ describe('an erasure that would leave values', () => {
     store.transact((tx) => tx.tasks.insert({ id: 't2', title: '' }));
     store.compact(4);
     expect(await refusedPlaces(store.erase(FIRST))).toEqual({ 'all:ids': 'eraseIn', 'tasks.title': 'eraseIn' });
-    await store.erase(FIRST, { eraseIn: ['all:ids', 'tasks.title'] });
+    await store.erase(FIRST, { eraseIn: ['all:ids', { place: 'tasks.title', by: 'title' }] });
     expect(new TextDecoder().decode(await store.snapshot().toBytes())).not.toContain(EMAIL);
   });
 
@@ -111,6 +111,9 @@ describe('an erasure that would leave values', () => {
     { eraseIn: ['event:Mailed.title'] },
     { eraseIn: ['orders'] },
     { eraseIn: ['orders.id'] },
+    { eraseIn: ['tasks.title'], keep: ['tasks.title'] },
+    { eraseIn: [{ place: 'tasks.title', by: 'user' }] },
+    { eraseIn: [{ place: 'all:meta', by: 1 }] },
     { eraseIn: [{ place: 'all:meta', value: '' }] },
   ])('refuses the places %j', async (options) => {
     await expect(open().store.erase(FIRST, options as never)).rejects.toMatchObject({ code: 'OptionInvalid' });
@@ -164,7 +167,7 @@ describe('the places in `eraseIn`', () => {
     );
     const third = { table: 'users', key: 'u3' } as const;
     expect(await refusedPlaces(store.erase(third))).toEqual({ 'command:hire': 'eraseIn' });
-    await store.erase(third, { eraseIn: ['command:hire'] });
+    await store.erase(third, { eraseIn: [{ place: 'command:hire', by: 'id' }] });
     expect(JSON.stringify(log())).not.toContain('12345');
   });
 

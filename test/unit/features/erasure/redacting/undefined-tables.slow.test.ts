@@ -119,12 +119,16 @@ describe.each([false, true])('an erasure, with snapshots: %s', (snapshots) => {
 
   it("names a table that is not defined, and removes the person's rows once it is dropped", async () => {
     const { run, bytes } = releaseFolder(snapshots);
-    const notes = put('notes', { id: 'n1', text: 'to SECRET@example.org' }, { id: 'n2', text: 'OTHER' });
-    await run({ tables: { users, notes: rowsWith({ text }) } }, ada, notes);
+    const notes = put(
+      'notes',
+      { id: 'n1', user: 'u1', text: 'to SECRET@example.org' },
+      { id: 'n2', user: 'u2', text: 'OTHER' },
+    );
+    await run({ tables: { users, notes: rowsWith({ user: text, text }) } }, ada, notes);
     const target = { table: 'users', key: 'u1' };
     const places = await run({ tables: { users } }, (store) => refusedPlaces(store.erase(target, {})));
     expect(places).toEqual({ 'all:undefined': 'keep' });
-    const options = { eraseIn: ['all:undefined'], texts: ['SECRET@example.org'] };
+    const options = { eraseIn: [{ place: 'all:undefined', by: 'user' }] };
     await run({ tables: { users }, drop: ['notes'] }, (store) => store.erase(target, options));
     expect(bytes()).not.toContain('SECRET');
     expect(bytes()).toContain('OTHER');

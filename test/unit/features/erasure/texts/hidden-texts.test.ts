@@ -55,7 +55,10 @@ describe.each([
       on: { Sent: (tx) => void tx.seen.put({ id: 'any' }) },
     });
     const receipt = await run({ tables, streamsAsState, events, projections: [seen] }, (store) =>
-      store.erase({ table: 'users', key: 'u1' }, { eraseIn: ['all:undefined'], texts: ['SECRET'] }),
+      store.erase(
+        { table: 'users', key: 'u1' },
+        { eraseIn: [{ place: 'all:undefined', by: 'mail' }], texts: ['SECRET'] },
+      ),
     );
     expect(receipt).toMatchObject({ refolded: [], kept: [] });
     expect(bytes()).not.toContain('SECRET');

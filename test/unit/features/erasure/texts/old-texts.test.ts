@@ -11,7 +11,7 @@ const tables = { people, orders };
 const ada = { name: 'Ada B. "A." Lovelace', home: { city: 'Berlin' }, tags: ['premium', '2026'] };
 const bob = { name: 'Bob', home: { city: 'Berlin' }, tags: ['new', 'premium'] };
 
-const IN_META = { eraseIn: ['all:meta'], keep: ['all:meta'] };
+const IN_META = { eraseIn: [{ place: 'all:meta', by: 'about' }], keep: ['all:meta'] };
 const EMPTY = { evenEmpty: true };
 
 function create(ids: readonly [string, string]) {
@@ -45,7 +45,7 @@ describe('the texts that an erasure searches for', () => {
     const inUrl = encodeURIComponent(ada.name);
     const text = `${inUrl} ${inUrl.replaceAll('%20', '+')} ${JSON.stringify({ name: ada.name })}`;
     store.transact(() => undefined, { ...EMPTY, meta: { text, by: 'p1' } });
-    await store.erase({ table: 'people', key: 'p1' }, { eraseIn: ['all:meta'] });
+    await store.erase({ table: 'people', key: 'p1' }, { eraseIn: [{ place: 'all:meta', by: 'by' }] });
     expect(store.batch(2).meta['text']).toBe('erased erased {"name":"erased"}');
   });
 
@@ -64,10 +64,7 @@ describe('the texts that an erasure searches for', () => {
     store.transact((tx) => tx.people.insert({ id: 'p1', ...ada, name: 'total' }));
     store.transact((tx) => tx.emit('Voted', { votes: { p1: 1, bob: 2 }, total: 3 }));
     const row = { table: 'people', key: 'p1' } as const;
-    expect(await refusedPlaces(store.erase(row))).toEqual({ 'event:Voted.votes': 'eraseIn' });
-    await store.erase(row, { eraseIn: [{ place: 'event:Voted.votes', value: { erased: 1, bob: 2 } }] });
-    expect(store.batch(2).events[0]?.data).toEqual({ votes: { erased: 1, bob: 2 }, total: 3 });
-    expect(store.now().votes.get(2)?.by).toEqual({ erased: 1, bob: 2 });
+    expect(await refusedPlaces(store.erase(row))).toEqual({ 'event:Voted.votes': 'keep' });
     store.check();
   });
 });
@@ -109,7 +106,8 @@ describe('a text that other rows have in common with the erased one', () => {
     store.transact((tx) => tx.places.insert({ id: 'p1', city: 'York', code: 'YO' }));
     store.transact((tx) => tx.places.insert({ id: 'p2', city: other, code: '' }));
     store.transact((tx) => tx.places.delete('p2'));
-    for (const text of texts) store.transact(() => undefined, { ...EMPTY, meta: { text } });
+    for (const text of texts)
+      store.transact(() => undefined, { ...EMPTY, meta: text.startsWith('p1') ? { text, about: 'p1' } : { text } });
     const { kept } = await store.erase({ table: 'places', key: 'p1' }, { ...IN_META, ...options });
     return {
       texts: texts.map((_, i) => store.batch(i + 4).meta['text']),
@@ -135,8 +133,10 @@ describe('a text that other rows have in common with the erased one', () => {
     expect((await eraseYork('YORK', ['York', 'YORK'])).kept).toEqual([4]);
   });
 
-  it('identifies the person if it is among `texts`, but a single word only as a whole value', async () => {
-    expect(await eraseYork('Hull', ['York', 'To York'], { texts: ['York'] })).toEqual({
+  it('identifies the person if it is among `texts`, but only as the whole value of a field in `by`', async () => {
+    expect(
+      await eraseYork('Hull', ['York', 'To York'], { texts: ['York'], eraseIn: [{ place: 'all:meta', by: 'text' }] }),
+    ).toEqual({
       texts: ['erased', 'To York'],
       kept: [5],
     });

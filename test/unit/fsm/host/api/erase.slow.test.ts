@@ -73,7 +73,7 @@ it('erases from rows, events, records and projections of all nodes, and loses no
     for (; !done.signal.aborted; await sleep(5)) await node.run('add', job(`user${count++}`), { timeoutMs: 60_000 });
   });
   const receipt = await n1
-    .erase(ADA, { ...NAME, eraseIn: ['command:add'], meta: { actor: 'clerk' } })
+    .erase(ADA, { ...NAME, eraseIn: [{ place: 'command:add', by: 'id' }], meta: { actor: 'clerk' } })
     .finally(() => done.abort());
   await Promise.all(writers);
   expect(receipt).toMatchObject({ kept: [], refolded: ['seen'], offset: n2.store.lastErasure });
