@@ -31,7 +31,7 @@ export const OWN: Link = { isOwn: true, search: 'all' };
 export const FOREIGN: Link = { isOwn: false, search: 'none' };
 
 /** A number or a single word, which other data have by chance. */
-const COMMON = /^(?:\p{L}+|[-\d.]+)$/u;
+const COMMON = /^"?(?:\p{L}+|[-\d.]+)"?$/u;
 
 /** Recognises the identifiers of a person: the key of the row, its unique values, and the option `texts`. */
 export class Links {
@@ -48,7 +48,8 @@ export class Links {
     this.#table = erased.table.toLowerCase();
     this.#texts = texts;
     this.keyParts = tupleOf(erased.key).map(valueId);
-    this.#identifiers = new Set(keys);
+    // The state of a durable operator has its key as JSON.
+    this.#identifiers = new Set([...keys, ...keys.map((key) => JSON.stringify(key))]);
     const inTexts = keys.filter((key) => !COMMON.test(key)).map((old) => ({ old, by: '' }));
     this.#identifiersInTexts = new TextReplacer(inTexts, spared);
     this.#keyInTexts = this.keyParts.map(

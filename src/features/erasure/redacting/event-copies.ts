@@ -118,7 +118,7 @@ function fieldsOfOutcome(table: string, row: Row, redactor: DataRedactor, origin
   const { code, ...details } = (refusal ?? {}) as Row;
   const isActor = redactor.losesActor(user, origin.offset);
   const isUser = isActor || places.links.identifies(user);
-  const link = isUser ? OWN : places.links.of(value ?? details, false, user);
+  const link = isUser ? OWN : places.links.of(value ?? details['data'], false, [user, details]);
   const ofUser = isUser ? OWN : FOREIGN;
   const losesUser =
     isActor || places.losesField(IN_RESULTS, user, ofUser) || places.erases(IN_RESULTS, user, ofUser, origin);

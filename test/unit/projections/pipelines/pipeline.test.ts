@@ -215,7 +215,8 @@ describe('a pipeline subscribes again', () => {
     const totals = await store.project(definition);
     store.transact((tx) => tx.users.put({ id: 'u1', city: 'Lovelace' }));
     for (let i = 0; i < 20; i++) await totals.waitFor(pay('Lovelace', 1));
-    const { searched } = await eraseAsAdvised(store, { table: 'users', key: 'u1' }, { texts: ['Lovelace'] });
+    const eraseIn = [{ place: 'projection:totals', by: 'user' }];
+    const { searched } = await eraseAsAdvised(store, { table: 'users', key: 'u1' }, { texts: ['Lovelace'], eraseIn });
     await totals.waitFor(pay('bob', 1));
     expect(searched).toEqual(batches === 2 ? ['totals'] : []);
     expect(['Lovelace', 'bob'].map((user) => totals.now().totals.has(user))).toEqual([false, true]);

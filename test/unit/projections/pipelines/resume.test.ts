@@ -16,7 +16,8 @@ it('refuses a snapshot from before an erasure if the projection cannot be rebuil
   store.transact((tx) => tx.users.put({ id: 'u1', city: 'Lovelace' }));
   for (let i = 0; i < 50; i++) await Promise.all([piped.waitFor(pay('Lovelace', 1)), folded.waitFor(store.head)]);
   const old = { piped: await save(piped), folded: await save(folded) };
-  await eraseAsAdvised(store, { table: 'users', key: 'u1' }, { texts: ['Lovelace'] });
+  const eraseIn = [{ place: 'projection:totals', by: 'user' }];
+  await eraseAsAdvised(store, { table: 'users', key: 'u1' }, { texts: ['Lovelace'], eraseIn });
   await expect(store.project(totals, old.piped)).rejects.toMatchObject({ reason: 'HistoryErased' });
   await expect(store.project(folds, old.folded)).rejects.toMatchObject({ reason: 'HistoryErased' });
   expect((await store.project(folds, { ...old.folded, undoErasures: true })).now().totals.size).toBe(1);
