@@ -138,7 +138,8 @@ describe('the state of durable operators', () => {
     store.transact((tx) => tx.users.put({ id: 'u1', city: 'Lovelace' }));
     pay('Lovelace', 1);
     for (let i = 0; i < 50; i++) pay('bob', 1);
-    const receipt = await eraseAsAdvised(store, { table: 'users', key: 'u1' }, { texts: ['Lovelace'] });
+    const eraseIn = [{ place: 'projection:totals', by: ['user', 'key'] }];
+    const receipt = await eraseAsAdvised(store, { table: 'users', key: 'u1' }, { texts: ['Lovelace'], eraseIn });
     expect(receipt.searched).toEqual(['totals']);
     expect(JSON.stringify(statesOf(store))).not.toContain('Lovelace');
     pay('bob', 1);

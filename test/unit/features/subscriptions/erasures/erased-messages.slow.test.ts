@@ -19,7 +19,11 @@ import { messagesOf, subscribe } from '../../../../support/stores/subscribers.js
 import { eraseAsAdvised } from '../../../../support/stores/erase-as-advised.js';
 
 const User = z.object({ id: z.string(), email: z.string() });
-const tables = { users: table(User, { primaryKey: 'id' }), notes: table(User, { primaryKey: 'id' }) };
+const byEmail = { on: ['email'], unique: true } as const;
+const tables = {
+  users: table(User, { primaryKey: 'id', indexes: { byEmail } }),
+  notes: table(User, { primaryKey: 'id' }),
+};
 const events = { Joined: event(User, { personal: { table: 'users', key: 'id', fields: { email: 'erased' } } }) };
 const DEFINITIONS = { environment: 'test', tables, events } as const;
 const ADA = { table: 'users', key: 'ada' } as const;
