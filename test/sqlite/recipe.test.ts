@@ -1,5 +1,5 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { readdirSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 
@@ -38,11 +38,21 @@ describe('the page', () => {
     const files = ['main.ts', join(import.meta.dirname, 'node-sqlite.d.ts')];
     writeFileSync(
       join(dir, 'tsconfig.json'),
-      JSON.stringify({ extends: join(root, 'tsconfig.json'), include: [], files }),
+      JSON.stringify({
+        extends: join(root, 'tsconfig.json'),
+        compilerOptions: { rewriteRelativeImportExtensions: true },
+        include: [],
+        files,
+      }),
     );
     const tsc = join(root, 'node_modules/typescript/bin/tsc');
     const { status, stdout } = spawnSync(process.execPath, [tsc, '-p', dir], { encoding: 'utf8' });
     expect([stdout, status]).toEqual(['', 0]);
+  });
+
+  it('imports the adapter by the name of its file, as Node needs', () => {
+    const [, path] = /from '(\.\/.+)'/.exec(readFileSync(join(dir, 'main.ts'), 'utf8'))!;
+    expect(existsSync(join(dir, path!))).toBe(true);
   });
 
   it('has a program that counts one more order with each run', async () => {
@@ -56,6 +66,12 @@ describe('the page', () => {
 it('names the file if its folder is missing', async () => {
   const file = join(testFolder(), 'missing', 'shop.db');
   await expect(open(file)).rejects.toMatchObject({ code: 'LogRefused', message: expect.stringContaining(file) });
+});
+
+it("creates no file for ':memory:'", async () => {
+  onTestFinished(() => rmSync(':memory:', { force: true }));
+  await addUser((await open(':memory:')).store, 'ada');
+  expect(existsSync(':memory:')).toBe(false);
 });
 
 it('continues a named consumer after its last acknowledged message', async () => {
