@@ -1,6 +1,6 @@
 // A user who saves a row as they have read it would erase the fields that are hidden from them, or reset them to their
 // defaults. So while the handler of a served command runs, a write of a whole row may not remove such a field, nor
-// change it if it has a default. The default is never computed: one such as `Date.now` differs between nodes.
+// set it to null, nor change it if it has a default. A default is never computed: `Date.now` differs between nodes.
 
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { mayHaveDefault } from '../../codecs/standard-schema/schema-defaults.js';
@@ -30,7 +30,8 @@ export function refuseLostFields(
     const stored = name === table.name ? getOwn(replaced, path) : undefined;
     const value = getOwn(given, path);
     if (stored === undefined || equalPlain(stored, value)) continue;
-    if (value !== undefined && (schema === undefined || !mayHaveDefault(schema, path))) continue;
+    const isRemoved = value === undefined || value === null;
+    if (!isRemoved && (schema === undefined || !mayHaveDefault(schema, path))) continue;
     const message =
       `a command would write a whole row of ${name} without the stored value of ${path}, which is hidden from its ` +
       `user. To keep the value, call update(key, fields) without ${path}. To change or remove it, call ` +

@@ -17,7 +17,7 @@ import { authenticate, postRequest } from '../../../../support/servers/served-ba
 import { olderRules } from '../../../../support/stores/older-rules.js';
 
 const COST = 987_654;
-const Ticket = z.object({ id: z.string(), title: z.string(), cost: z.number().optional() });
+const Ticket = z.object({ id: z.string(), title: z.string(), cost: z.number().nullish() });
 const tickets = table(Ticket, { primaryKey: 'id' });
 const Offer = z.object({ id: z.string(), cost: z.number().default(0), until: z.number().default(8e12) });
 const offers = table(Offer, { primaryKey: 'id', expires: 'until' });
@@ -34,6 +34,7 @@ const commands = {
   insert: command(Ticket, (tx, row) => void [tx.tickets.delete(row.id), tx.tickets.insert(row)], open),
   refill: command(Ticket, (tx, row) => void [tx.tickets.deleteRange({}), tx.tickets.put(row)], open),
   patch: command(Ticket, (tx, { id, title }) => void tx.tickets.update(id, { title }), open),
+  merge: command(Ticket, (tx, row) => void tx.tickets.update(row.id, row), open),
   clear: command(z.string(), (tx, id) => void tx.tickets.update(id, ({ cost: _cost, ...rest }) => rest), open),
   remove: command(z.string(), (tx, id) => tx.tickets.delete(id), open),
   offer: command(z.string(), (tx, id) => void tx.offers.put({ id }), open),
@@ -96,6 +97,16 @@ describe.each(Object.entries(deployments))('a served command on %s', (_title, st
     expect(String(errors[0])).not.toContain(COST);
     await run(name, edited, boss);
     expect(await rows()).toEqual([edited]);
+  });
+
+  it.each(['save', 'insert', 'merge'])('cannot set a hidden field to null with %s', async (name) => {
+    const { run, rows } = await start();
+    const nulled = { ...edited, cost: null };
+    await expect(run(name, nulled)).rejects.toMatchObject(refusal);
+    expect(await rows()).toEqual([stored]);
+    await run(name, nulled, boss);
+    await run(name, { ...nulled, title: 'Null already' });
+    expect(await rows()).toEqual([{ ...nulled, title: 'Null already' }]);
   });
 
   it('cannot reset a hidden field to the default that its input has got', async () => {
