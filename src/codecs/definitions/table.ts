@@ -72,7 +72,7 @@ export interface FoldSource {
   readonly table: string;
   /** The fields with those values, apart from the primary key. Undefined if they can be any. */
   readonly fields?: readonly string[];
-  /** Pairs of a field of the source and a field of the fold that shows it. Set for the result of `groupBy`. */
+  /** Pairs of a field of the source and a field of the fold that shows it. For `join`, they have the same name. */
   readonly shownAs?: readonly (readonly [source: string, own: string])[];
 }
 

@@ -114,7 +114,7 @@ export class Policy {
     for (const [name, rule] of Object.entries(access))
       this.#compile(name, isFunction(rule!.read) || rule!.read, isFunction(rule!.hide) ? [] : (rule!.hide ?? []));
     refuseHiddenCopies(access, this.allTables);
-    refuseIncompleteHide(access, this.allTables);
+    for (const name of this.tables.keys()) refuseIncompleteHide(name, access, this.allTables);
   }
 
   get eventTypes(): readonly string[] {
@@ -147,6 +147,8 @@ export class Policy {
       const condition = valueFor(read, user);
       const grant = this.#compile(table, condition, valueFor(hide, user));
       if (isFunction(read)) refuseNull(table, condition);
+      if (condition !== false && this.tables.get(table)!.foldedFrom !== undefined)
+        refuseIncompleteHide(table, this.#options.access!, this.allTables, (one) => valueFor(one, user) as string[]);
       return grant;
     });
   }

@@ -63,31 +63,38 @@ export function refuseHiddenCopies(
   }
 }
 
-/** Refuses a constant `hide` of a fold that lacks a field which is known to show a hidden one, unless it is empty. */
+/**
+ * Refuses a `hide` of a fold that lacks a field which is known to show a hidden one, unless it is a constant `[]`.
+ *
+ * @param listOf calls a `hide` function for a user. Without it, only constant lists are compared
+ */
 export function refuseIncompleteHide(
+  name: string,
   access: NonNullable<AnyServeOptions['access']>,
   tables: ReadonlyMap<string, TableDefinition>,
+  listOf?: (hide: unknown) => readonly string[],
 ): void {
   const hiddenIn = (table: string): readonly string[] => {
-    const { hide = inheritedBy(table) } = access[table] ?? {};
-    return typeof hide === 'function' ? [] : hide;
+    const { hide } = access[table] ?? {};
+    if (typeof hide === 'function') return [...(listOf?.(hide) ?? []), ...inheritedBy(table)];
+    return hide?.length === 0 ? [] : [...(hide ?? []), ...inheritedBy(table)];
   };
   const inheritedBy = (fold: string): readonly string[] => {
     const { nests, foldedFrom = [] } = tables.get(fold) ?? {};
     if (nests !== undefined) return hiddenIn(nests.table).map((field) => `${nests.field}.${field}`);
-    return foldedFrom.flatMap(({ table, shownAs = [] }) =>
-      shownAs.filter(([field]) => hiddenIn(table).includes(field)).map(([, own]) => own),
-    );
+    return foldedFrom.flatMap(({ table, shownAs = [] }) => {
+      const hidden = hiddenIn(table).map((path) => `.${path}`);
+      return shownAs.filter(([field]) => hidden.some((path) => path.endsWith(`.${field}`))).map(([, own]) => own);
+    });
   };
-  for (const [table, rule] of Object.entries(access)) {
-    const { read, hide = [] } = rule!;
-    if (read === false || typeof hide === 'function' || hide.length === 0) continue;
-    const isListed = (path: string): boolean => hide.some((one: string) => `${path}.`.startsWith(`${one}.`));
-    const missing = inheritedBy(table).filter((path) => !isListed(path));
-    if (missing.length === 0) continue;
-    const advice = 'Add them. If its readers may see them, as they must for `by`, write `hide: []` or a function';
-    throw ruleError(table, `hide: lacks ${JSON.stringify(missing)}, which show hidden fields of its source. ${advice}`);
-  }
+  const { read, hide = [] } = access[name]!;
+  const listed = typeof hide === 'function' ? listOf?.(hide) : hide.length === 0 ? undefined : hide;
+  if (read === false || listed === undefined) return;
+  const isListed = (path: string): boolean => listed.some((one: string) => `${path}.`.startsWith(`${one}.`));
+  const missing = [...new Set(inheritedBy(name))].filter((path) => !isListed(path));
+  if (missing.length === 0) return;
+  const advice = 'Add them. If all its readers may see all of it, as they must for a key, write `hide: []`';
+  throw ruleError(name, `hide: lacks ${JSON.stringify(missing)}, which show hidden fields of its source. ${advice}`);
 }
 
 /** Wraps `onError` to report only the first `RuleInvalid` per table: a faulty rule function fails in every request. */

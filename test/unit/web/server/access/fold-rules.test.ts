@@ -1,8 +1,9 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import * as z from 'zod';
 
 import { count, groupBy, join, max, sum, topN } from '../../../../../src/entries/folds.js';
 import { createStore, table } from '../../../../../src/entries/index.js';
+import { queryOn } from '../../../../../src/entries/query.js';
 import { serve } from '../../../../../src/entries/server.js';
 
 const deals = table(z.object({ id: z.string(), team: z.string(), value: z.int(), margin: z.int() }), {
@@ -31,9 +32,9 @@ const projections = [
     left: of,
     right: { teams },
     on: ['byTeam', 'primaryKey'],
-    row: z.object({ id: z.string(), n: z.int() }),
+    row: z.object({ id: z.string(), n: z.int(), value: z.int(), budget: z.int() }),
     primaryKey: 'id',
-    select: ({ id, margin }, { budget }) => ({ id, n: margin + budget }),
+    select: ({ id, margin, value }, { budget }) => ({ id, n: margin + budget, value, budget }),
   }),
 ];
 
@@ -42,6 +43,23 @@ function serving(access: object) {
   return () => serve(store, { authenticate: () => undefined, access }).close();
 }
 
+function read(fold: string, access: object, id: string) {
+  const store = createStore({ tables: { deals, teams }, projections });
+  store.transact((tx) => {
+    tx.teams.insert({ id: 'red', budget: 9 });
+    tx.deals.insert({ id: 'd1', team: 'red', value: 5, margin: 2 });
+  });
+  const handler = serve(store, { authenticate: () => undefined, access, onError() {} });
+  onTestFinished(() => handler.close());
+  const tables = Object.assign({}, ...projections.map((one) => one.tables)) as typeof of;
+  return handler.readAs({ id }, queryOn(tables)(fold as 'deals'));
+}
+
+interface User {
+  readonly id: string;
+}
+
+const unlessBoss = (field: string) => (user: User) => (user.id === 'boss' ? [] : [field]);
 const open = { read: true };
 const hiding = (hide: unknown) => ({ read: true, hide });
 const margin = { deals: hiding(['margin']) };
@@ -75,6 +93,8 @@ describe('the rule of a built-in fold', () => {
     ['both', ['total', 'top'], 'team', { deals: hiding(['team']) }],
     ['bestBoth', ['row.total'], 'row.top', { deals: hiding(['value', 'margin']) }],
     ['bestBoth', ['row.total'], 'row.top', { both: hiding(['top']) }],
+    ['pairs', ['n'], 'value', { deals: hiding(['value', 'margin']) }],
+    ['pairs', ['n'], 'budget', { teams: hiding(['budget']) }],
   ])('of %s cannot hide %j without %s (%#)', (fold, listed, missing, access) => {
     expect(serving({ ...access, [fold]: hiding(listed) })).toThrow(`access.${fold}.hide: lacks ["${missing}"]`);
     const complete = missing === 'team' ? [] : [...listed, missing];
@@ -82,7 +102,22 @@ describe('the rule of a built-in fold', () => {
       expect(serving({ ...access, [fold]: rule })).not.toThrow();
   });
 
-  it('may hide the whole nested row, and is not compared with a function', () => {
+  it.each([
+    ['best', 'row.margin', { deals: hiding(unlessBoss('margin')), best: hiding(unlessBoss('row.value')) }],
+    ['best', 'row.margin', { deals: hiding(unlessBoss('margin')), best: hiding(['row.value']) }],
+    ['best', 'row.margin', { deals: hiding(unlessBoss('margin')), best: hiding(() => []) }],
+    ['both', 'top', { ...margin, both: hiding((user: User) => (user.id === 'boss' ? ['top'] : ['total'])) }],
+    ['pairs', 'budget', { teams: hiding(unlessBoss('budget')), pairs: hiding(['n']) }],
+    ['bestBoth', 'row.top', { deals: hiding(unlessBoss('margin')), both: hiding(['n']), bestBoth: hiding(['row.n']) }],
+  ])('of %s is refused for a user from whom it does not hide %s (%#)', async (fold, missing, access) => {
+    await expect(read(fold, access, 'ada')).rejects.toThrow(`access.${fold}.hide: lacks ["${missing}"]`);
+    expect(await read(fold, access, 'boss')).toHaveLength(1);
+    for (const rule of [hiding([]), hiding(() => [missing, ...(fold === 'bestBoth' ? ['row.n'] : [])])])
+      expect(await read(fold, { ...access, [fold]: rule }, 'ada')).toHaveLength(1);
+    expect(await read(fold, { ...access, [fold]: { read: () => false, hide: () => [] } }, 'ada')).toEqual([]);
+  });
+
+  it('may hide the whole nested row, and is not compared with a function at the start', () => {
     expect(serving({ ...margin, best: hiding(['row']) })).not.toThrow();
     expect(serving({ deals: hiding(() => ['margin']), best: hiding(['row.value']) })).not.toThrow();
   });
