@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 
 import type { ReadNode } from './read-structure.js';
 import type { StandardSchema } from './standard-schema.js';
-import { list, literals, map, object, scalar, tuple, union } from './structural-codecs.js';
+import { list, literals, map, object, PLAIN, scalar, tuple, union } from './structural-codecs.js';
 
 /** The keywords of JSON Schema 2020-12 that describe structure. A schema may also be a boolean, which has none. */
 export interface JsonNode {
@@ -16,7 +16,7 @@ export interface JsonNode {
   readonly properties?: Readonly<Record<string, JsonNode>>;
   readonly required?: readonly string[];
   readonly additionalProperties?: JsonNode | false;
-  readonly patternProperties?: unknown;
+  readonly patternProperties?: Readonly<Record<string, JsonNode>>;
   readonly items?: JsonNode | false;
   readonly prefixItems?: readonly JsonNode[];
   readonly minItems?: number;
@@ -39,13 +39,20 @@ export function jsonSchemaOf(schema: StandardSchema, libraryOptions?: object, si
 }
 
 export function jsonReader(root: JsonNode): ReadNode<JsonNode> {
-  return (node, read) => {
+  return (node, read, _transformed, loose) => {
     const { $ref, type, properties, additionalProperties: rest, items, prefixItems } = node;
     const members = node.anyOf ?? node.oneOf;
     const values = node.const === undefined ? node.enum : [node.const];
     if ($ref) return read(resolve(root, $ref));
     if (values) return literals(values);
     if (typeof type === 'object') return union(type.map((one) => read({ ...node, type: one })));
+    if (loose && (members ?? node.allOf ?? prefixItems ?? properties ?? node.patternProperties)) {
+      const parts = [members, node.allOf, prefixItems, items].flatMap((some) => some || []);
+      const others = Object.values(node.patternProperties ?? {}).concat(rest || []);
+      const named = object(Object.entries(properties ?? {}).map(([name, field]) => [name, read(field)]));
+      const typed = others.map(read).filter((one) => one !== PLAIN);
+      return loose(named, ...parts.map(read), ...typed.map(map));
+    }
     if (members && !properties) return union(members.map(read));
     if (type === 'array') {
       if (!prefixItems) return list(read(items || {}));

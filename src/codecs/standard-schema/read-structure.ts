@@ -10,11 +10,13 @@ import { PLAIN, structure, union, type Structure } from './structural-codecs.js'
  *
  * @param read does the same for another node. Nodes may form cycles
  * @param transformed returns the output structure of a transform, which may rename or remove the fields of `input`
+ * @param loose given only to find the names of fields: joins the parts of a node that is otherwise plain data
  */
 export type ReadNode<N> = (
   node: N,
   read: (node: N) => Structure,
   transformed: (input: Structure) => Structure,
+  loose?: (...parts: Structure[]) => Structure,
 ) => Structure | undefined;
 
 interface SchemaStructure {
@@ -29,12 +31,25 @@ interface SchemaStructure {
  * @param isRow true if the schema accepts its own output, so that a field that it requires is also in its output
  */
 export function readStructure<N>(root: N, readNode: ReadNode<N>, isRow?: boolean): SchemaStructure {
-  const done = new Map<N, Structure>();
   const removable = new Set<string>();
   const transformed = (input: Structure): Structure => {
     for (const { props = {} } of partsOf(input)) for (const name of Object.keys(props)) removable.add(name);
     return plainLike(isRow ? input : t.unknown);
   };
+  const codec = readNodes(root, (node, read) => readNode(node, read, transformed));
+  if (!hasShape(codec))
+    // Replace unencodable fields with plain data, innermost first, so that as much as possible keeps its shape.
+    for (const { props = {} } of [...partsOf(codec)].toReversed())
+      for (const [name, field] of Object.entries(props)) if (!hasShape(field)) props[name] = plainLike(field);
+  return { codec: hasShape(codec) ? codec : PLAIN, removable };
+}
+
+/** Reads each node once. @throws `DefinitionInvalid` if the nodes never repeat, so that the stack overflows */
+export function readNodes<N>(
+  root: N,
+  readNode: (node: N, read: (node: N) => Structure) => Structure | undefined,
+): Structure {
+  const done = new Map<N, Structure>();
   const read = (node: N): Structure => {
     if (!done.has(node)) {
       // A placeholder for recursive references to this node. The `t.readonly` tag makes memoir unwrap it.
@@ -43,23 +58,13 @@ export function readStructure<N>(root: N, readNode: ReadNode<N>, isRow?: boolean
         type: PLAIN,
       });
       done.set(node, inner);
-      inner.type = readNode(node, read, transformed) ?? PLAIN;
+      inner.type = readNode(node, read) ?? PLAIN;
       done.set(node, inner.type);
     }
     return done.get(node)!;
   };
-  const codec = readFinite(() => read(root));
-  if (!hasShape(codec))
-    // Replace unencodable fields with plain data, innermost first, so that as much as possible keeps its shape.
-    for (const { props = {} } of [...partsOf(codec)].toReversed())
-      for (const [name, field] of Object.entries(props)) if (!hasShape(field)) props[name] = plainLike(field);
-  return { codec: hasShape(codec) ? codec : PLAIN, removable };
-}
-
-/** @throws `DefinitionInvalid` if the nodes never repeat, so that reading them overflows the stack */
-function readFinite(read: () => Structure): Structure {
   try {
-    return read();
+    return read(root);
   } catch (error) {
     if (!isStackFull(error)) throw error;
     throw invalidDefinition(

@@ -5,7 +5,7 @@ import { intersection, list, literals, map, object, scalar, tuple, union, withou
 import type { Structure } from './structural-codecs.js';
 
 /** A schema or action of Valibot 1, as its type declarations describe it. Each type has only its own properties. */
-export interface ValibotNode extends Readonly<Record<'wrapped' | 'item' | 'value', ValibotNode>> {
+export interface ValibotNode extends Readonly<Record<'wrapped' | 'item' | 'key' | 'value' | 'rest', ValibotNode>> {
   readonly kind: string;
   readonly type: string;
   /** The first schema, then the actions and further schemas. */
@@ -24,7 +24,7 @@ export interface ValibotNode extends Readonly<Record<'wrapped' | 'item' | 'value
 export const KEEPS_TYPE = /trim|normalize|brand|flavor|readonly|_(case|value)$/;
 
 /** Reads a Valibot schema directly, because converting it to JSON Schema needs an extra package. */
-export const readValibot: ReadNode<ValibotNode> = (node, read, transformed) => {
+export const readValibot: ReadNode<ValibotNode> = (node, read, transformed, loose) => {
   const { type, pipe } = node;
   const afterStep = (input: Structure, step: ValibotNode): Structure => {
     if (step.kind === 'schema') return read(step);
@@ -37,6 +37,7 @@ export const readValibot: ReadNode<ValibotNode> = (node, read, transformed) => {
     ...(/optional|undefined|ish/.test(type) ? [t.undefined] : []),
     ...(/null/.test(type) ? [t.null] : []),
   ];
+  const fields = () => object(Object.entries(node.entries).map(([name, field]) => [name, read(field)]));
   switch (type) {
     case 'literal':
       return literals([node.literal]);
@@ -45,19 +46,29 @@ export const readValibot: ReadNode<ValibotNode> = (node, read, transformed) => {
       return literals(node.options);
     case 'object':
     case 'strict_object':
-      return object(Object.entries(node.entries).map(([name, field]) => [name, read(field)]));
+      return fields();
+    case 'loose_object':
+      return loose?.(fields());
+    case 'object_with_rest':
+      return loose?.(fields(), map(read(node.rest)));
     case 'record':
+      if (loose && ['picklist', 'enum'].includes(node.key.type))
+        return object(node.key.options.map((key) => [key as never, read(node.value)]));
       return map(read(node.value));
     case 'array':
       return list(read(node.item));
     case 'tuple':
     case 'strict_tuple':
-      return tuple(node.items.map(read));
+      return loose?.(...node.items.map(read)) ?? tuple(node.items.map(read));
+    case 'loose_tuple':
+      return loose?.(...node.items.map(read));
+    case 'tuple_with_rest':
+      return loose?.(...node.items.map(read), read(node.rest));
     case 'union':
     case 'variant':
       return union(node.options.map(read));
     case 'intersect':
-      return node.options.map(read).reduce(intersection);
+      return loose?.(...node.options.map(read)) ?? node.options.map(read).reduce(intersection);
     case 'lazy':
       // With a parameter, it may return another schema for each value.
       return node.getter.length > 0 ? undefined : read(node.getter());

@@ -52,9 +52,10 @@ interface ZodDefinition extends Readonly<Record<ZodChild, ZodNode>> {
 type ZodChild = 'innerType' | 'element' | 'keyType' | 'valueType' | 'left' | 'right' | 'in' | 'out';
 
 /** Reads a Zod schema directly: its JSON Schema cannot express Dates, bigints or bytes, and Zod Mini has none. */
-export const readZod: ReadNode<ZodNode> = (node, read, transformed) => {
+export const readZod: ReadNode<ZodNode> = (node, read, transformed, loose) => {
   const { def, values, bag, parent } = node._zod;
   const checks = [def, ...(def.checks ?? []).map((check) => check._zod.def)];
+  const fields = () => object(Object.entries(def.shape).map(([name, field]) => [name, read(field)]));
   switch (def.type) {
     case 'number':
       return checks.some(({ format }) => format?.includes('int')) ? t.Int : t.number;
@@ -64,24 +65,26 @@ export const readZod: ReadNode<ZodNode> = (node, read, transformed) => {
     case 'literal':
       return literals([...values!]);
     case 'object':
-      if (def.catchall && def.catchall._zod.def.type !== 'never') return undefined;
-      return object(Object.entries(def.shape).map(([name, field]) => [name, read(field)]));
+      return def.catchall && def.catchall._zod.def.type !== 'never'
+        ? loose?.(fields(), map(read(def.catchall)))
+        : fields();
     case 'record': {
-      if (def.mode === 'loose') return undefined;
+      if (def.mode === 'loose' && !loose) return undefined;
       const keys = def.keyType._zod.values;
       const value = read(def.valueType);
-      return keys && !def.partial ? object([...keys].map((key) => [String(key), value])) : map(value);
+      return keys && (loose || !def.partial) ? object([...keys].map((key) => [String(key), value])) : map(value);
     }
     case 'array': {
       const items = list(read(def.element));
       return checks.some(({ check }) => check === 'overwrite') ? transformed(items) : items;
     }
     case 'tuple':
-      return def.rest ? undefined : tuple(def.items.map(read));
+      if (def.rest) return loose?.(...def.items.map(read), read(def.rest));
+      return loose?.(...def.items.map(read)) ?? tuple(def.items.map(read));
     case 'union':
       return union(def.options.map(read));
     case 'intersection':
-      return intersection(read(def.left), read(def.right));
+      return (loose ?? intersection)(read(def.left), read(def.right));
     case 'optional':
       return union([read(def.innerType), t.undefined]);
     case 'nullable':

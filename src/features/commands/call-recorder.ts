@@ -13,8 +13,8 @@ export class CallRecorder {
 
   /** @param option the unchecked option `record` @throws `DefinitionInvalid` */
   constructor(commands: Readonly<Record<string, AnyCommand>>, option: unknown, host: RecorderHost) {
-    const described = Object.entries(commands).map(([name, { codec, options }]) => {
-      return { ...options, name, version: options.version ?? 1, codec, isBuiltIn: false };
+    const described = Object.entries(commands).map(([name, { codec, schema, options }]) => {
+      return { ...options, name, version: options.version ?? 1, codec, schema, isBuiltIn: false };
     });
     this.#recorders = host.createRecorders(described, option);
   }

@@ -121,6 +121,7 @@ export interface CommandRecordingOptions<I, U extends User = User> {
   /**
    * The fields that are named like secrets, such as `token`, and are meant to be recorded. Paths are as in `omit`. A
    * store, a server or a node that records refuses a schema with such a field, unless one of the two options lists it.
+   * For a schema whose fields memoir cannot read, `[]` says that it has no secret.
    */
   readonly recorded?: readonly string[];
 }

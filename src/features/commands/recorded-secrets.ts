@@ -1,8 +1,8 @@
 import { dereference, namedShapes } from '../../codecs/shapes/named-shapes.js';
 import type { Shape } from '../../codecs/shapes/shape.js';
-import { untransformedCodec } from '../../codecs/standard-schema/read-schema.js';
+import { readerFor } from '../../codecs/standard-schema/read-schema.js';
 import { invalidDefinition as invalid } from '../../platform/errors.js';
-import { shapeOfInput } from '../recorded-commands/command-recorder.js';
+import { declaredShape, shapeOfInput } from '../recorded-commands/input-shapes.js';
 import { hasPath, itemsAndBranches, type FieldPath } from '../recorded-commands/omitted-fields.js';
 import type { AnyCommand, CommandRecordingOptions } from './command-types.js';
 
@@ -36,7 +36,7 @@ export function refuseRecordedSecrets(commands: Readonly<Record<string, AnyComma
     if (omit === true) continue;
     const listed = [...omit, ...recorded].map((one) => one.split('.'));
     const output = shapeOfInput(codec);
-    const secrets = unlistedSecrets(output, listed);
+    const secrets = unlistedSecrets(declaredShape(codec, schema), listed);
     if (secrets.length > 0)
       throw invalid(
         `commands.${name}`,
@@ -44,7 +44,14 @@ export function refuseRecordedSecrets(commands: Readonly<Record<string, AnyComma
           'field that contains it, in the option `omit` of the command, or in `recorded` if that is meant',
       );
     if (schema === undefined) continue;
-    const sent = unlistedSecrets(shapeOfInput(untransformedCodec(schema)), listed);
+    const isOpaque = output.kind === 'plain' && Object.keys(readerFor(schema, 'input')[0]).length === 0;
+    if (isOpaque && (options as CommandRecordingOptions<unknown>).recorded === undefined)
+      throw invalid(
+        `commands.${name}`,
+        'may record secrets, since memoir cannot read the fields of its schema. Describe them with `withShape`, or ' +
+          'set the option `omit: true` of the command, or `recorded: []` if the input has no secret',
+      );
+    const sent = unlistedSecrets(declaredShape(codec, schema, 'input'), listed);
     const passedOn = sent.filter((path) => hasPath(output, path.split('.'), true));
     if (passedOn.length > 0)
       throw invalid(

@@ -1,10 +1,11 @@
 import type { Codec } from '../../codecs/values/codec.js';
-import { shapeOf } from '../../codecs/shapes/shape-from-codec.js';
 import type { Shape } from '../../codecs/shapes/shape.js';
+import type { StandardSchema } from '../../codecs/standard-schema/standard-schema.js';
 import { copyPlain, setOwn, sizeOf } from '../../codecs/values/plain-data.js';
 import { invalidDefinition as invalid, show } from '../../platform/errors.js';
 import type { User } from '../sessions/caller.js';
 import { personalRules, type PersonalRule } from '../../codecs/definitions/personal-fields.js';
+import { declaredShape, shapeOfInput } from './input-shapes.js';
 import { checkPath, deletePath, omittedPaths, type FieldPath } from './omitted-fields.js';
 import { hasFreeOrder, propertyOrder } from './property-order.js';
 import type { RecordSettings } from './record-options.js';
@@ -16,6 +17,7 @@ export interface RecorderCommand {
   readonly name: string;
   readonly version: number;
   readonly codec: Codec;
+  readonly schema?: StandardSchema | undefined;
   readonly isBuiltIn: boolean;
   readonly personal?: unknown;
   readonly omit?: unknown;
@@ -33,11 +35,14 @@ export class CommandRecorder {
 
   /** @throws `DefinitionInvalid` */
   constructor(command: RecorderCommand, settings: RecordSettings) {
-    const { name, codec, personal, omit = [] } = command;
+    const { name, codec, schema, personal, omit } = command;
     const shape = shapeOfInput(codec);
     this.#command = command;
     this.#settings = settings;
-    this.#omitted = omit === true ? [] : omittedPaths(`commands.${name}.omit`, omit, shape);
+    this.#omitted =
+      omit === true || omit === undefined
+        ? []
+        : omittedPaths(`commands.${name}.omit`, omit, declaredShape(codec, schema));
     this.#hasFreeOrder = hasFreeOrder(shape);
     this.rules = personalRules(`commands.${name}.personal`, personal);
     for (const rule of this.rules ?? []) checkRule(rule, shape, this.#omitted);
@@ -94,15 +99,6 @@ export function smallerRecording(record: StoredRecording): StoredRecording | und
 
 function smallestRecording({ name, version, id, user, userRules }: StoredRecording): StoredRecording {
   return { name, version, id, user: { id: user.id }, userRules, incomplete: 'unstorable' };
-}
-
-/** The shape of a command's input, or `plain` if it has none, which is allowed outside a state machine. */
-export function shapeOfInput(codec: Codec): Shape {
-  try {
-    return shapeOf(codec);
-  } catch {
-    return { kind: 'plain' };
-  }
 }
 
 function checkRule({ path, keyFields, fields }: PersonalRule, shape: Shape, omitted: readonly FieldPath[]): void {

@@ -125,8 +125,8 @@ function recordersOf(
   { store, onError }: ServerParts,
 ): JobSettings['recorders'] {
   if (record === false) return undefined;
-  const described = commands.map(({ name, version, definition: { codec, options }, stack }) => {
-    return { ...options, name, version, codec, isBuiltIn: stack !== undefined };
+  const described = commands.map(({ name, version, definition: { codec, schema, options }, stack }) => {
+    return { ...options, name, version, codec, schema, isBuiltIn: stack !== undefined };
   });
   const definitionOf = (table: string) => detached(() => store.read((view) => tableOf(view, table)));
   const recorders = createRecorders(described, record, { definitionOf, onError });

@@ -1,10 +1,12 @@
 import { type } from 'arktype';
 import * as t from 'io-ts';
+import { firstValueFrom } from 'rxjs';
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
+import * as z3 from 'zod/v3';
 
-import { createStore } from '../../../../../src/entries/index.js';
+import { createStore, withShape } from '../../../../../src/entries/index.js';
 import { bankTables, command, servedBank } from '../../../../support/servers/served-bank.js';
 
 const commandsWith = (schema: object, options: object = {}) => ({
@@ -14,6 +16,8 @@ const commandsWith = (schema: object, options: object = {}) => ({
 const text = z.string();
 const SignUp = z.object({ email: text, password: text });
 const same = <A>(value: A): A => value;
+const Sso = z.object({ sso: text });
+const entries = { password: v.string() };
 const Login = t.strict({ token: t.string });
 const Numbered = t.strict({ number: t.string });
 const Tree: t.Mixed = t.recursion('Tree', () => t.strict({ token: t.string, children: t.array(Tree) }));
@@ -37,6 +41,25 @@ describe.each([
     [['tokens', 'recoveryCodes'], z.object({ tokens: z.array(text), recoveryCodes: z.array(z.int()) })],
     [['credentials.key', 'secrets'], z.object({ credentials: z.object({ key: text }), secrets: z.array(text) })],
     [['password'], SignUp.transform(same).pipe(SignUp)],
+    [['password'], z.union([SignUp, Sso])],
+    [['login.password'], z.object({ login: z.union([SignUp, Sso]) })],
+    [['password'], SignUp.loose()],
+    [['password', '*.password'], SignUp.catchall(SignUp)],
+    [['password'], SignUp.and(z.record(text, text))],
+    [['password'], z.partialRecord(z.enum(['email', 'password']), text)],
+    [['*.password'], z.looseRecord(text, SignUp)],
+    [['all.password'], z.object({ all: z.tuple([text], SignUp) })],
+    [['all.password'], z.object({ all: z.tuple([SignUp, text.optional()]) })],
+    [['password'], v.looseObject(entries)],
+    [['password'], v.objectWithRest(entries, v.string())],
+    [['password'], v.intersect([v.object(entries), v.record(v.string(), v.string())])],
+    [['password'], v.record(v.picklist(['password']), v.string())],
+    [['all.password'], v.object({ all: v.tupleWithRest([v.string()], v.object(entries)) })],
+    [['all.password'], v.object({ all: v.looseTuple([v.object(entries)]) })],
+    [['password'], type({ password: 'string' }).or({ sso: 'string' })],
+    [['password'], type({ password: 'string', '[string]': 'string' })],
+    [['token'], t.intersection([t.type({ token: t.string }), t.record(t.string, t.string)])],
+    [['password'], withShape(z3.object({ password: z3.string() }), t.strict({ password: t.string }))],
   ])('refuses a schema with %j until an option lists it', (paths, schema) => {
     const message = expect.stringContaining(JSON.stringify(paths)) as unknown;
     const refusal = expect.objectContaining({ code: 'DefinitionInvalid', path: 'commands.act', message }) as Error;
@@ -53,6 +76,7 @@ describe.each([
     ['password', v.pipe(v.object({ password: v.string() }), v.transform(same))],
     ['password', type({ password: 'string' }).pipe(same)],
     ['users.password', z.object({ users: z.array(SignUp.transform(same)) })],
+    ['password', z.union([SignUp.loose().transform(same), Sso])],
   ])('refuses %s before a transform (%#)', (path, schema) => {
     expect(() => start(commandsWith(schema))).toThrow(`may record ["${path}"]`);
     expect(() => start(commandsWith(schema, { omit: [path] }))).toThrow('`.pipe(schema)`');
@@ -72,6 +96,17 @@ describe.each([
     start(commandsWith(Tree, { omit: ['token', 'children'] }));
   });
 
+  it('refuses a schema that it cannot read, until an option decides', () => {
+    const schema = z3.object({ email: z3.string() });
+    expect(() => start(commandsWith(schema))).toThrow('cannot read the fields');
+    for (const options of [{ recorded: [] }, { omit: true }]) start(commandsWith(schema, options));
+    for (const any of [z.unknown(), z.json(), v.any(), type('unknown'), t.unknown]) start(commandsWith(any));
+  });
+
+  it('refuses to omit a field that a loose object does not name', () => {
+    expect(() => start(commandsWith(Sso.loose(), { omit: ['sos'] }))).toThrow('has no field');
+  });
+
   it('accepts similar names, flags and literals', () => {
     const similar = { passwordChangedAt: z.int(), maxTokens: z.int(), pageToken: text, spin: text, secretary: text };
     const schema = z.object({ ...similar, hasPassword: z.boolean(), token: z.enum(['cat', 'hat']) });
@@ -81,6 +116,18 @@ describe.each([
   it('refuses a `recorded` that is not a list', () => {
     expect(() => start(commandsWith(Login, { recorded: 'token' }))).toThrow('commands.act.recorded');
   });
+});
+
+it.each([z.union([SignUp, Sso]), SignUp.loose()])('omits a field of plain data (%#)', async (schema) => {
+  const { post, store } = servedBank({ commands: commandsWith(schema, { omit: ['password'] }), record: true });
+  await post({ id: '1', name: 'act', input: { email: 'ada@example.org', password: 'hunter2' } });
+  const { meta } = await firstValueFrom(store.changes({ from: store.head }));
+  expect(JSON.stringify(meta)).toContain('"input":{"email":"ada@example.org"}');
+});
+
+it('refuses a secret in a union of io-ts that has no tag', () => {
+  const commands = commandsWith(t.union([Login, Numbered]));
+  expect(() => servedBank({ commands, record: true })).toThrow('would record ["token"]');
 });
 
 it('never checks an input', async () => {
