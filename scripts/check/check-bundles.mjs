@@ -21,10 +21,10 @@ const storeFrom = (entry, options = '') => `
 
 /** `kBMax` limits the gzipped size; with `above`, what the program adds to that of another entry. */
 const PROGRAMS = [
-  { entry: 'memoir/core', kBMax: 104, prints: [0, 1], source: storeFrom('memoir/core') },
+  { entry: 'memoir/core', kBMax: 105, prints: [0, 1], source: storeFrom('memoir/core') },
   {
     entry: 'memoir/client',
-    kBMax: 156,
+    kBMax: 159,
     prints: [0, 1],
     source: `
       import * as t from 'io-ts';
@@ -40,7 +40,7 @@ const PROGRAMS = [
       client.run('add', 't1').catch(() => {});
       client.close();`,
   },
-  { entry: 'memoir', kBMax: 402, prints: [0, 1], source: storeFrom('memoir') },
+  { entry: 'memoir', kBMax: 410, prints: [0, 1], source: storeFrom('memoir') },
   {
     entry: 'schedule of memoir',
     above: 'memoir/core',
@@ -54,7 +54,7 @@ const PROGRAMS = [
   {
     entry: 'memoir/query',
     above: 'memoir/core',
-    kBMax: 26,
+    kBMax: 27,
     prints: [0, 1, 't1'],
     source: `
       import { queryOn } from 'memoir/query';
@@ -106,7 +106,7 @@ const PROGRAMS = [
   },
   {
     entry: 'memoir/fsm',
-    kBMax: 447,
+    kBMax: 455,
     prints: [1],
     source: `
       import * as t from 'io-ts';

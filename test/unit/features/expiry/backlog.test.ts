@@ -72,7 +72,7 @@ describe('a backlog of expired rows', () => {
     await expect.poll(() => store.now().sessions.size, { timeout: 20_000 }).toBe(0);
   });
 
-  it('does not keep the few expired rows of another table', async () => {
+  it('does not keep the few expired rows of another table', () => {
     const { store, expire } = filled();
     store.transact((tx) => tx.locks.insert({ id: 0, until: 10 }));
     expire();
