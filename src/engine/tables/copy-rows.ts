@@ -14,6 +14,8 @@ const COPIED_ROWS = 64;
 /** Copies rows in steps. The source tables can be written between steps, as long as the version is pinned. */
 export function* copyRowsInSteps(from: Engine['tables'], version: number, engine: Engine): Generator<undefined> {
   engine.begin();
+  // A copy that fails halfway has slots that are neither loaded nor free.
+  engine.isIntact = false;
   for (const [name, table] of engine.tables) {
     const source = from.get(name);
     // A table that was added later had no rows.
@@ -30,6 +32,7 @@ export function* copyRowsInSteps(from: Engine['tables'], version: number, engine
       table.slotByKey.retain((slot) => table.rows.at(slot) !== undefined);
   }
   engine.endTransaction();
+  engine.isIntact = true;
 }
 
 /** A copy that keeps the slots hashes no key again. It would waste memory if most slots are empty. */
