@@ -1,5 +1,5 @@
 import { COMMAND_IDS, OUTCOMES, SESSIONS } from '../../codecs/schema/table-roles.js';
-import { erasedCommandKey } from '../../log/erasure/erased-ids.js';
+import { erasedCommandKey, erasedId } from '../../log/erasure/erased-ids.js';
 import { erasureOffset } from '../../log/system-catalog/erasures.js';
 import type { Meta } from '../../log/batch.js';
 import { MemoirError } from '../../platform/errors.js';
@@ -119,8 +119,9 @@ function runById(tx: Tx, call: IdCall, run: () => unknown): CallResult {
   const { id, digest, after } = call;
   const user = String(call.user.id);
   const ids = tx[COMMAND_IDS];
-  const find = (one: string) =>
-    ids.get([user, one]) ?? (hasErased(tx) ? ids.get(erasedCommandKey(user, one)) : undefined);
+  const findErased = (one: string, hash = erasedId(one)) =>
+    ids.get([user, hash]) ?? ids.get(erasedCommandKey(user, one)) ?? ids.get(erasedCommandKey(user, hash));
+  const find = (one: string) => ids.get([user, one]) ?? (hasErased(tx) ? findErased(one) : undefined);
   const first = find(id);
   if (first !== undefined)
     return repeated(first.digest === digest || first.digest === ERASED_DIGEST ? first : { refusal: ID_REUSED });

@@ -23,6 +23,7 @@ export interface EraseOptions<S extends Tables, N extends keyof S & string> {
    * says so, if the person ran their command or is the `actor` of their `meta`, or if a field in `by` holds, as a whole
    * value or an item of a list, the row's key, one of its unique values or one of `texts`. Several fields in `by` can
    * also hold a compound key, in its order. For `all:streams`, `by` names prefixes. `by: []` adds no link.
+   * For a field, `by` alone decides, and is required if its table or event has several links to the row's table.
    *
    * | place               | what the person's own data lose                                                          |
    * | ------------------- | ---------------------------------------------------------------------------------------- |
@@ -69,6 +70,8 @@ export interface ErasurePlace {
   readonly options: readonly ('eraseIn' | 'keep')[];
   /** The fields that have held an identifier of the person, and that `eraseIn` needs as the `by` of this place. */
   readonly by?: readonly string[];
+  /** Other fields that have held one, perhaps by chance. Leaves out names that no schema defines, which may be data. */
+  readonly possiblyBy?: readonly string[];
 }
 
 /** What `erase` has changed, and what it has left. */

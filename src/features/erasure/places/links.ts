@@ -6,6 +6,7 @@ import { getOwn, isPlainObject } from '../../../codecs/values/plain-data.js';
 import { tupleOf } from '../../../log/batch.js';
 import { withWrittenNames } from '../older-schemas/inline-values.js';
 import type { ErasurePlan } from '../targets/erasure-plan.js';
+import { foldCase } from '../texts/letter-case.js';
 import { isCount, namesIn, valueId, valuesIn } from '../texts/plain-values.js';
 import { TextReplacer } from '../texts/text-replacer.js';
 
@@ -23,6 +24,8 @@ export interface Link {
   readonly search: 'all' | 'values' | 'none';
   /** The data, if they have fields that `by` can name. */
   readonly data?: Row | undefined;
+  /** The fields of each reference or declaration that names the erased row itself. */
+  readonly via?: readonly (readonly string[])[];
   /** The field that a refusal advises for `by`. */
   readonly seen?: SeenField | undefined;
 }
@@ -38,19 +41,23 @@ export class Links {
   readonly keyParts: readonly string[];
   readonly #table: string;
   readonly #identifiers: ReadonlySet<string>;
+  /** Those that match in any letter case, as they do in the search. */
+  readonly #folded: ReadonlySet<string>;
   readonly #identifiersInTexts: TextReplacer;
   /** Finds each part of the key within strings. Small numbers are too common to search for. */
   readonly #keyInTexts: readonly TextReplacer[];
   readonly #texts: TextReplacer;
 
   /** @param texts all erased texts */
-  constructor({ spared, keys, patches: [erased] }: ErasurePlan, texts: TextReplacer) {
+  constructor({ spared, keys, texts: olds, patches: [erased] }: ErasurePlan, texts: TextReplacer) {
     this.#table = erased.table.toLowerCase();
     this.#texts = texts;
     this.keyParts = tupleOf(erased.key).map(valueId);
     // The state of a durable operator has its key as JSON.
     this.#identifiers = new Set([...keys, ...keys.map((key) => JSON.stringify(key))]);
     const inTexts = keys.filter((key) => !COMMON.test(key)).map((old) => ({ old, by: '' }));
+    const inAnyCase = olds.filter(({ old, isExact }) => isExact !== true && keys.includes(old) && !isCommon(old));
+    this.#folded = new Set(inAnyCase.map(({ old }) => foldCase(old)));
     this.#identifiersInTexts = new TextReplacer(inTexts, spared);
     this.#keyInTexts = this.keyParts.map(
       (old) => new TextReplacer(isCount(Number(old)) ? [] : [{ old, by: '', isExact: true }], spared),
@@ -64,6 +71,7 @@ export class Links {
 
   /** True if the whole value is an identifier. */
   identifies(value: unknown): boolean {
+    if (typeof value === 'string' && this.#folded.has(foldCase(value))) return true;
     return this.isKey(value) || this.#identifiers.has(idOf(value)!);
   }
 
@@ -73,7 +81,8 @@ export class Links {
   }
 
   /** True if one of the fields holds an identifier, or if together they hold a compound key. */
-  holds({ data }: Link, fields: readonly string[]): boolean {
+  holds({ data, via = [] }: Link, fields: readonly string[]): boolean {
+    if (via.some((names) => names.every((name) => fields.includes(name)))) return true;
     const values = data === undefined ? [] : fields.map((field) => getOwn(data, field));
     return this.isKey(values) || values.some((value) => this.#identifiersIn(value).length > 0);
   }
@@ -88,7 +97,7 @@ export class Links {
     const row = isPlainObject(data) ? withWrittenNames(data) : undefined;
     // Data without fields that consist of identifiers hold nothing of anybody else.
     const items = row === undefined ? [data].flat() : [];
-    if (items.length > 0 && items.every((item) => this.identifies(item) && !isNumeric(item))) return OWN;
+    if (items.length > 0 && items.every((item) => this.identifies(item) && !isCommon(item))) return OWN;
     const seen = row && this.#seenIn(row);
     const values = valuesIn([data, context]);
     const all = [...values, ...namesIn([data, context])];
@@ -120,6 +129,10 @@ export class Links {
     if (this.identifies(value)) return [value];
     return Array.isArray(value) ? value.filter((item) => this.identifies(item)) : [];
   }
+}
+
+export function isCommon(value: unknown): boolean {
+  return COMMON.test(idOf(value) ?? '');
 }
 
 export function isNumeric(value: unknown): boolean {

@@ -6,6 +6,7 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import type { Shape } from '../../../codecs/shapes/shape.js';
 import { equalPlain } from '../../../codecs/values/equality.js';
+import { tupleOf } from '../../../log/batch.js';
 import { ERASED_TEXT, erasedId, isErasedId } from '../../../log/erasure/erased-ids.js';
 import { placeholder } from '../older-schemas/dropped-values.js';
 import type { ErasurePlan, ErasedPlace, FieldValue } from '../targets/erasure-plan.js';
@@ -13,7 +14,7 @@ import { WITHOUT_CODEC } from '../texts/fixed-texts.js';
 import { valueId, valuesIn, withStrings } from '../texts/plain-values.js';
 import { TextReplacer } from '../texts/text-replacer.js';
 import { FoundPlaces, type Site } from './found-places.js';
-import { isNumeric, Links, OWN, type Link, type SeenField } from './links.js';
+import { isCommon, Links, OWN, type Link, type SeenField } from './links.js';
 import { IN_IDS, IN_STREAMS, nameOf, type Place } from './place-names.js';
 
 export class PlaceEraser {
@@ -23,18 +24,20 @@ export class PlaceEraser {
   /** Also the short and shared texts, which are searched for only in the person's own data. */
   readonly all: TextReplacer;
   readonly isWholeRow: boolean;
+  /** The parts of a key that stays which have an erased text. They are reported only in the row itself. */
+  readonly tellingKeyParts: readonly unknown[];
   readonly links: Links;
   readonly #eraseIn: ReadonlyMap<string, ErasedPlace>;
   readonly #values: ReadonlySet<string>;
 
   constructor(plan: ErasurePlan) {
     const { texts, spared, values, eraseIn, patches } = plan;
-    this.distinctive = new TextReplacer(
-      texts.filter(({ isEverywhere }) => isEverywhere),
-      spared,
-    );
-    this.all = new TextReplacer(texts, spared);
     this.isWholeRow = patches[0].fields === undefined;
+    const kept = this.isWholeRow ? [] : tupleOf(patches[0].key).map(valueId);
+    const everywhere = texts.filter(({ isEverywhere }) => isEverywhere);
+    this.distinctive = new TextReplacer(everywhere, spared, kept);
+    this.all = new TextReplacer(texts, spared, kept);
+    this.tellingKeyParts = kept.filter((part) => this.all.occursIn(part) && new TextReplacer(texts, spared).isIn(part));
     this.links = new Links(plan, this.all);
     this.#eraseIn = new Map(eraseIn.map((one) => [one.place, one]));
     this.#values = new Set(values);
@@ -48,10 +51,12 @@ export class PlaceEraser {
     return [...this.#eraseIn.keys()].some((place) => place.startsWith(`${owner}.`));
   }
 
-  /** True if `eraseIn` names the place, and the data are the person's own there. */
+  /** True if `eraseIn` names the place, and the data are the person's own there. For a field, `by` alone decides. */
   reaches(place: Place, link: Link): boolean {
     const named = this.#eraseIn.get(nameOf(place));
-    return named !== undefined && (link.isOwn || this.links.holds(link, named.by ?? []));
+    if (named === undefined) return false;
+    const { by = [] } = named;
+    return (link.isOwn && (typeof place === 'string' || by.length === 0)) || this.links.holds(link, by);
   }
 
   hasValue(data: unknown, { search }: Link, fixed = WITHOUT_CODEC): boolean {
@@ -68,8 +73,10 @@ export class PlaceEraser {
 
   /** Records data that stay, with the option that would let the call pass. */
   report(place: Place, link: Link, site: Site): void {
-    const isErasable = !this.reaches(place, link) && (link.isOwn || this.#advisedField(place, link) !== undefined);
-    this.found.add(place, site, isErasable ? 'eraseIn' : 'keep', this.#advisedField(place, link));
+    const seen = this.#advisedField(place, link);
+    // Own data that stay in a named place are those that its `by` leaves out.
+    if (link.isOwn && !this.isNamed(place)) this.found.addOwn(place, site, link.via);
+    else this.found.add(place, site, seen === undefined ? 'keep' : 'eraseIn', seen);
   }
 
   /** True if a value is to be erased as a whole. Otherwise, records it if it has an erased value. */
@@ -97,9 +104,10 @@ export class PlaceEraser {
     if (!this.hasValue(data, isReached ? OWN : link, fixed)) return data;
     const erased = this.isNamed(place) ? this.replace(data, isReached, fixed) : data;
     const seen = this.#advisedField(place, link);
-    const asAdvised = this.replace(data, isReached || link.isOwn || seen !== undefined, fixed);
-    if (this.hasValue(asAdvised, link, fixed)) this.found.add(place, site, 'keep');
-    if (!equalPlain(asAdvised, erased)) this.found.add(place, site, 'eraseIn', seen);
+    const isCertain = seen?.isDoubtful === false;
+    const asAdvised = this.replace(data, isReached || link.isOwn || isCertain, fixed);
+    if (this.hasValue(asAdvised, link, fixed)) this.found.add(place, site, 'keep', isCertain ? undefined : seen);
+    if (!equalPlain(asAdvised, erased)) this.found.add(place, site, 'eraseIn', isCertain ? seen : undefined);
     return erased;
   }
 
@@ -120,9 +128,10 @@ export class PlaceEraser {
     if (name === undefined || isErasedId(name)) return false;
     const { links } = this;
     const [prefix, rest] = partsOfStream(name);
-    const hasKey = this.isWholeRow && links.isKey(rest);
+    const hasKey = links.isKey(rest);
+    if (hasKey && !this.isWholeRow) return false;
     if (!hasKey && !this.all.occursIn(name)) return false;
-    const isAnyPrefix = this.#eraseIn.get(IN_STREAMS)?.by === undefined && links.isKey(rest) && !isNumeric(rest);
+    const isAnyPrefix = this.#eraseIn.get(IN_STREAMS)?.by === undefined && hasKey && !isCommon(rest);
     const link = isAnyPrefix || links.of(name).isOwn ? OWN : links.of({ [prefix]: rest }, false, name);
     if (hasKey && this.reaches(IN_STREAMS, link)) return true;
     if (hasKey && site !== undefined && link.seen?.isDoubtful === false) this.report(IN_STREAMS, link, site);
@@ -132,6 +141,8 @@ export class PlaceEraser {
   /** The field to advise for `by`. Once the caller has chosen one, a match by chance suggests no other. */
   #advisedField(place: Place, link: Link): SeenField | undefined {
     const hasChosen = this.#eraseIn.get(nameOf(place))?.by !== undefined;
+    // A `by` would replace the declared link on which the caller relies for this field.
+    if (typeof place !== 'string' && this.isNamed(place) && !hasChosen) return undefined;
     return this.reaches(place, link) || (hasChosen && link.seen?.isDoubtful === true) ? undefined : link.seen;
   }
 }

@@ -37,12 +37,17 @@ export function fieldsOf(shape: Shape | undefined): readonly string[] {
 export interface NamedPlaces {
   readonly eraseIn: readonly ErasedPlace[];
   readonly keep: readonly string[];
+  /** The tables and event types with several links to the erased table. Their fields need `by`. */
+  readonly ambiguous: readonly string[];
+  /** The names that the program defines, alone and as `owner.field`. Any other may be data, which no error shows. */
+  readonly defined: readonly string[];
 }
 
 /** @throws `OptionInvalid` */
 export function checkPlaces(parts: ErasureParts, row: RowPatch, eraseIn: unknown, keep: unknown): NamedPlaces {
   const { erasable, fields, others } = placesOf(parts);
   const linked = linkedOwners(parts, row.table);
+  const ambiguous = ambiguousOwners(parts, row.table);
   const check = (option: string, name: unknown, known: readonly string[]): string => {
     // The store does not know the commands of its servers. A misspelt one leaves the right one unnamed.
     if (typeof name === 'string' && (known.includes(name) || /^command:./.test(name))) return name;
@@ -84,7 +89,28 @@ export function checkPlaces(parts: ErasureParts, row: RowPatch, eraseIn: unknown
   const merged = Array.from(groupBy(named.eraseIn, ({ place }) => place).values(), (all) =>
     all.reduce((a, b) => ({ ...a, ...b, ...(a.by && b.by && { by: [...new Set([...a.by, ...b.by])] }) })),
   );
-  return { ...named, eraseIn: merged };
+  for (const { place, by = [] } of merged)
+    if (by.length === 0 && ambiguous.includes(fields.get(place)!))
+      throw invalid(
+        `${fields.get(place)} has several links to ${row.table}. Add the field that says whose the data are: ` +
+          `{ place: '${place}', by: 'field' }`,
+      );
+  return { ...named, eraseIn: merged, ambiguous, defined: [...fields.keys(), ...others, ...definedNames(parts)] };
+}
+
+function ambiguousOwners({ engine, settings: { references, events } }: ErasureParts, table: string): string[] {
+  const types = [...events].filter(([, { personal = [] }]) => personal.filter((one) => one.table === table).length > 1);
+  const hasSeveral = (name: string): boolean => references.from(name).filter((one) => one.target === table).length > 1;
+  return [...[...engine.tables.keys()].filter(hasSeveral), ...types.map(([type]) => inEvent(type))];
+}
+
+/** The fields of all schemas and of `personalMeta`, and the singular of each table's name. */
+function definedNames({ engine, settings: { events, personalMeta = [] } }: ErasureParts): readonly string[] {
+  return [
+    ...[...engine.tables].flatMap(([name, { definition }]) => [name.replace(/s$/, ''), ...fieldsOf(definition.shape)]),
+    ...[...events.values()].flatMap(({ shape }) => fieldsOf(shape)),
+    ...personalMeta.flatMap(({ keyFields, fields }) => [...keyFields, ...fields.keys()]),
+  ];
 }
 
 function invalid(message: string): MemoirError {

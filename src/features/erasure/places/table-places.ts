@@ -67,6 +67,10 @@ export class TablePlaces {
     const { shape, primaryKey } = definition;
     const fixed = fixedTextsOf(shape);
     const row = withUnknownFields(left);
+    const { tellingKeyParts, links } = this.#places;
+    if (tellingKeyParts.length > 0 && name === this.#erased.all[0]!.table && links.isKey(key))
+      for (const field of primaryKey.filter((one) => tellingKeyParts.includes(row[one])))
+        this.#places.found.add([name, field], { offset, row: rowId(name, key) }, 'keep');
     if (!this.#places.hasValue(row, OWN, fixed)) return;
     const link = this.#linkOf(name, key, given, offset);
     const site = { offset, row: rowId(name, key) };
@@ -86,7 +90,11 @@ export class TablePlaces {
     const isErased = (name: string, id: unknown): boolean =>
       id !== undefined && this.#erased.at(name, id, offset).some(({ where }) => where === undefined);
     const references = this.#parts.settings.references.from(table);
-    if (isErased(table, key) || references.some((one) => isErased(one.target, referencedKey(one, row)))) return OWN;
+    const { primaryKey } = this.#parts.engine.tables.get(table)!.definition;
+    const own = references.filter((one) => isErased(one.target, referencedKey(one, row)));
+    const all = isErased(table, key) ? [...own, { target: table, fields: primaryKey }] : own;
+    const via = all.filter(({ target }) => target === this.#erased.all[0]!.table).map(({ fields }) => fields);
+    if (all.length > 0) return { ...OWN, data: row, via };
     const link = this.#places.links.of(row);
     // Its references say whose the row is, so a match by chance suggests no other link.
     const isOthers = references.some(({ target }) => this.#erased.hasTable(target));

@@ -125,7 +125,8 @@ export class DataRedactor {
     const mayChange = isDeclared || places.namesFieldOf(inEvent(stored.name!));
     if (!mayChange && !places.hasValue([current, event.data], OWN, fixed)) return event.data;
     const context = [event.data, event.stream, partsOfStream(event.stream)];
-    const link = isDeclared ? OWN : places.links.of(current, origin.isOwn, context);
+    const via = declared.keyFieldsOfOwn(personal, current, event.stream, origin.offset);
+    const link = isDeclared ? { ...OWN, data: current, via } : places.links.of(current, origin.isOwn, context);
     const fields = declared.replacements(personal, current, event.stream, origin.offset);
     this.#findings.hasDeclaredValues ||= withFields(current, fields, shape) !== current;
     const ofOthers = declared.fieldsOfOthers(personal, current, event.stream, origin.offset);

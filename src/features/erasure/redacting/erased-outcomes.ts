@@ -1,6 +1,8 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import { COMMAND_IDS, OUTCOMES } from '../../../codecs/schema/table-roles.js';
 import type { AnyBatch } from '../../../log/batch.js';
+import { isErasedId } from '../../../log/erasure/erased-ids.js';
+import { storedRecordOf } from '../../recorded-commands/stored-record.js';
 import { textsIn } from '../texts/old-texts.js';
 import type { RowPatches } from '../targets/row-patches.js';
 
@@ -25,7 +27,11 @@ export class ErasedOutcomes {
   }
 
   /** Adds the outcome that the batch of a command has stored, if any. */
-  addFrom({ changes }: AnyBatch): void {
+  addFrom({ changes, meta }: AnyBatch): void {
+    const record = storedRecordOf(meta);
+    // An earlier erasure that has hashed the id has moved the outcome out of this batch.
+    if (record !== undefined && isErasedId(record.id))
+      this.#ids.add(idOf(COMMAND_IDS, { user: String(record.user.id), id: record.id }));
     for (const { table, after } of changes)
       if (after !== undefined && (table === OUTCOMES || table === COMMAND_IDS)) this.#ids.add(idOf(table, after));
   }
@@ -42,7 +48,7 @@ export class ErasedOutcomes {
   }
 
   has(table: string, row: Row): boolean {
-    return !this.isEmpty && this.#ids.has(idOf(table, row));
+    return !this.isEmpty && [row, { ...row, expires: undefined }].some((one) => this.#ids.has(idOf(table, one)));
   }
 }
 

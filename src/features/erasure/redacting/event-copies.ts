@@ -122,19 +122,26 @@ function fieldsOfOutcome(table: string, row: Row, redactor: DataRedactor, origin
   const ofUser = isUser ? OWN : FOREIGN;
   const losesUser =
     isActor || places.losesField(IN_RESULTS, user, ofUser) || places.erases(IN_RESULTS, user, ofUser, origin);
-  const losesId = id !== undefined && places.id(id, origin) !== id;
+  const ownId = id && places.id(id, origin);
   const isErased = losesUser || redactor.outcomes.has(table, row);
-  const loses = (data: unknown): boolean => isErased || places.erases(IN_RESULTS, data, link, origin);
+  // No search finds a numeric key, so with the whole row the link alone counts.
+  if (isUser && !losesUser && places.isWholeRow) places.report(IN_RESULTS, OWN, origin);
+  const loses = (data: unknown): boolean => {
+    if (isErased || places.losesField(IN_RESULTS, data, link)) return true;
+    if (link.seen !== undefined && places.hasUnknownValue(data, link)) places.report(IN_RESULTS, link, origin);
+    return places.erases(IN_RESULTS, data, link, origin);
+  };
   const erasedValue = (): unknown => {
     // A result that has no link, such as a list of all users, loses only the whole identifiers.
-    if (!isErased && !link.isOwn && link.seen === undefined)
+    if (!isErased && !places.reaches(IN_RESULTS, link) && !link.isOwn && link.seen === undefined)
       return places.withoutTexts(IN_RESULTS, value, link, origin);
     return loses(value) ? ERASED_TEXT : value;
   };
+  // If only the id is erased, the user stays, so that the user's own erasure still finds the outcome.
   const [newUser, newId] =
-    id !== undefined && !isErasedId(id) && (losesUser || losesId)
+    id !== undefined && losesUser && user !== ERASED_TEXT
       ? erasedCommandKey(user, id)
-      : [losesUser ? ERASED_TEXT : user, id];
+      : [losesUser ? ERASED_TEXT : user, ownId];
   return {
     user: newUser,
     id: newId,

@@ -95,6 +95,12 @@ export class DeclaredFields {
     return rules.some((rule) => this.#patchesOf(rule, data, stream, offset).length > 0);
   }
 
+  /** The key fields of each declaration that names the erased row itself. */
+  keyFieldsOfOwn(rules: Rules = [], data: Row, stream: string | undefined, offset: number): (readonly string[])[] {
+    const own = rules.filter((rule) => this.#patchesOf(rule, data, stream, offset).includes(this.#patches.all[0]!));
+    return own.map(({ keyFields }) => keyFields).filter(({ length }) => length > 0);
+  }
+
   /** The fields that are declared for other rows of an erased row's table. */
   fieldsOfOthers(rules: Rules = [], data: Row, stream: string | undefined, offset: number): readonly string[] {
     const isOther = (rule: PersonalRule): boolean =>

@@ -72,7 +72,7 @@ export class OldTexts {
   readonly #uniqueFields: readonly string[];
   /** The values of the row's unique fields, by `valueId`. */
   readonly #unique = new Map<string, unknown>();
-  /** The `valueId`s of those that another row has had. */
+  /** The `valueId`s of those that another row has had, also as its key. */
   readonly #reused = new Set<string>();
 
   /** @param replacements the declared replacement values. Like literals, they are never personal data */
@@ -166,7 +166,8 @@ export class OldTexts {
 
   #compare(given: Row, key: unknown): void {
     const row = withUnknownFields(given);
-    for (const id of this.#uniqueValuesOf(row).map(valueId))
+    const asKey = tupleOf(key).length === 1 ? tupleOf(key) : [];
+    for (const id of [...this.#uniqueValuesOf(row), ...asKey].map(valueId))
       if (this.#unique.has(id) && !this.#isErased(key)) this.#reused.add(id);
     this.#finders ??= this.#createFinders();
     for (const [field, find] of this.#finders) {

@@ -24,8 +24,11 @@ export class TextReplacer {
   readonly #find: FindTexts;
   /** The spared values, by case-folded text, and then by position and length. */
   readonly #spared = new Map<string, Map<string, SparedValues>>();
+  readonly #kept: readonly string[];
 
-  constructor(texts: readonly Replacement[], spared: readonly string[] = []) {
+  /** @param kept whole strings that never change */
+  constructor(texts: readonly Replacement[], spared: readonly string[] = [], kept: readonly string[] = []) {
+    this.#kept = kept;
     for (const text of texts) getOrInsert(this.#texts, foldCase(text.old), () => []).push(text);
     this.#find = textFinder([...this.#texts.keys()]);
     for (const value of spared.map(foldCase)) for (const match of this.#find(value)) this.#spare(value, match);
@@ -57,6 +60,7 @@ export class TextReplacer {
   }
 
   #replaceText(text: string): string {
+    if (this.#kept.includes(text)) return text;
     const folded = foldCase(text);
     let replaced = '';
     let end = 0;

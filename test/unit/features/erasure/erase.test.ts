@@ -133,7 +133,11 @@ describe('erasing a whole row', () => {
   it('erases the history of a row that was deleted before', async () => {
     const store = createShop();
     store.transact((tx) => tx.customers.delete('c1'));
-    const { batches, kept } = await eraseAsAdvised(store, { table: 'customers', key: 'c1' });
+    const eraseIn = [
+      { place: 'all:meta', by: 'about' },
+      { place: 'all:streams', by: 'mails' },
+    ];
+    const { batches, kept } = await eraseAsAdvised(store, { table: 'customers', key: 'c1' }, { eraseIn });
     expect(batches).toEqual([1, 2, 3, 4]);
     expect(store.history('customers', 'c1')).toEqual([]);
     expect([kept, store.history('tickets', 't1')]).toEqual([[], []]);

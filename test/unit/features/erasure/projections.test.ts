@@ -23,7 +23,7 @@ const visits = projection({
 });
 const definitions = { tables, events, projections: [cities, kinds, visits] } as const;
 /** Says that whatever has this city is the person's. */
-const YORK = { texts: ['York'] };
+const YORK = { texts: ['York'], eraseIn: [{ place: 'projection:visits', by: 'city' }] };
 const p1 = { table: 'people', key: 'p1' } as const;
 const stale = expect.objectContaining({ code: 'ProjectionStale', projection: 'cities' }) as Error;
 
@@ -113,7 +113,8 @@ describe('the projections of a store', () => {
         tx.people.put({ id: city === 'Hull' ? 'p2' : 'p1', city }),
         tx.emit('Visited', { city }),
       ]);
-    expect(await eraseAsAdvised(store, p1, { texts: ['York', 'Leeds'] })).toMatchObject({
+    const eraseIn = [{ place: 'projection:firsts', by: 'city' }];
+    expect(await eraseAsAdvised(store, p1, { texts: ['York', 'Leeds'], eraseIn })).toMatchObject({
       refolded: [],
       searched: ['firsts'],
     });

@@ -140,7 +140,11 @@ it('events stored with streamsAsState are erased too, even after their batches h
     tx.patients.insert({ no: 1, name: 'Rose', weight: 1 });
     tx.emit('Noted', { text: 'Rose' }, { stream: 'ward' });
   });
-  await eraseAsAdvised(store, patient, { texts: ['Rose'] });
+  const eraseIn = [
+    { place: 'event:Noted.text', by: 'text' },
+    { place: 'all:streams', by: 'of' },
+  ];
+  await eraseAsAdvised(store, patient, { texts: ['Rose'], eraseIn });
   expect([...store.stream('ward').read()]).toMatchObject([
     { id: expect.stringMatching(/^erased:/), data: { kg: 0, note: 'erased' } },
     { data: { text: 'erased' } },
