@@ -219,7 +219,11 @@ describe('a store from which values are erased', () => {
         tx.customers.update('c1', { phone: String(i) });
         tx.emit('MailSent', { to: ada, text: `mail ${i} to ${ada}` });
       });
-    await eraseAsAdvised(store, { table: 'customers', key: 'c1' }, { fields: { email: 'gone@example.org' } });
+    await eraseAsAdvised(
+      store,
+      { table: 'customers', key: 'c1' },
+      { fields: { email: 'gone@example.org' }, eraseIn: [{ place: 'all:meta', by: 'about' }] },
+    );
     store.transact((tx) => tx.customers.update('c2', { phone: '1' }));
     await follower.waitFor(store.head);
     const leftTexts = () => {

@@ -305,7 +305,8 @@ describe('an erasure', () => {
     ],
   ])('changes the input and the key of a timer %s', async (_, options, input) => {
     const { store, sent } = mailing(options, { person: 'p1', ...input });
-    await eraseAsAdvised(store, { table: 'people', key: 'p1' });
+    const eraseIn = input.email === 'ada@example.com' ? [{ by: 'person', place: 'command:mail' }] : [];
+    await eraseAsAdvised(store, { table: 'people', key: 'p1' }, { eraseIn });
     expect(listTimers(store.now())).toMatchObject([{ key: expect.stringMatching(/^erased:/) }]);
     await store.fireTimers();
     expect(sent).toEqual([{ person: expect.any(String), email: 'erased' }]);

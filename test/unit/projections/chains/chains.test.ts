@@ -194,7 +194,9 @@ describe('a source whose rows the log does not reproduce', () => {
     store.transact((tx) => tx.people.put({ id: 'Lovelace', n: 1 }));
     for (const n of [2, 3]) store.transact((tx) => tx.emit('Bid', { item: 'lace', person: 'bob', n }));
     isErasing = true;
-    expect((await eraseAsAdvised(store, { table: 'people', key: 'Lovelace' })).searched).toEqual(['names', 'audit']);
+    const eraseIn = ['projection:names', 'projection:audit'].map((place) => ({ place, by: 'id' }));
+    const { searched } = await eraseAsAdvised(store, { table: 'people', key: 'Lovelace' }, { eraseIn });
+    expect(searched).toEqual(['names', 'audit']);
     isErasing = false;
     await store.rebuild(audit(2));
     expect([...store.now().audit.scan()]).toEqual([]);
