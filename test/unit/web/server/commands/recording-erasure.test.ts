@@ -55,7 +55,7 @@ async function afterErasure({ wire, user = { id: 'clerk' }, record = {}, later, 
   await eraseAsAdvised(
     eraser,
     { table: erased as 'people', key: 1 },
-    { ...(fields === undefined && { texts: ['Lovelace'] }), ...(fields && { fields }) },
+    { ...(fields === undefined && { texts: ['Lovelace', 'Ada Lovelace'] }), ...(fields && { fields }) },
   );
   await using reader = await open(later);
   const stored = [...medium.blocks.values(), ...medium.values.values()].map((bytes) => new TextDecoder().decode(bytes));
@@ -92,8 +92,12 @@ describe('an erasure', () => {
   });
 
   it('erases the id, the user and an input that declares nothing, if `eraseIn` names them', async () => {
-    const wire = { id: 'for-Lovelace', name: 'undeclared', input: ['Lovelace'] };
-    const record = await afterErasure({ wire, user: { id: 'clerk', boss: 'Lovelace' }, record: { user: ['boss'] } });
+    const wire = { id: 'for-Lovelace', name: 'undeclared', input: ['Ada Lovelace'] };
+    const record = await afterErasure({
+      wire,
+      user: { id: 'clerk', boss: 'Ada Lovelace' },
+      record: { user: ['boss'] },
+    });
     expect(record).toMatchObject({
       id: expect.stringMatching(/^erased:/),
       incomplete: 'erased',
