@@ -133,7 +133,11 @@ describe('erasing a whole row', () => {
   it('erases the history of a row that was deleted before', async () => {
     const store = createShop();
     store.transact((tx) => tx.customers.delete('c1'));
-    const { batches, kept } = await eraseAsAdvised(store, { table: 'customers', key: 'c1' });
+    const eraseIn = [
+      { place: 'all:meta', by: 'about' },
+      { place: 'all:streams', by: 'mails' },
+    ];
+    const { batches, kept } = await eraseAsAdvised(store, { table: 'customers', key: 'c1' }, { eraseIn });
     expect(batches).toEqual([1, 2, 3, 4]);
     expect(store.history('customers', 'c1')).toEqual([]);
     expect([kept, store.history('tickets', 't1')]).toEqual([[], []]);
@@ -215,7 +219,11 @@ describe('a store from which values are erased', () => {
         tx.customers.update('c1', { phone: String(i) });
         tx.emit('MailSent', { to: ada, text: `mail ${i} to ${ada}` });
       });
-    await eraseAsAdvised(store, { table: 'customers', key: 'c1' }, { fields: { email: 'gone@example.org' } });
+    await eraseAsAdvised(
+      store,
+      { table: 'customers', key: 'c1' },
+      { fields: { email: 'gone@example.org' }, eraseIn: [{ place: 'all:meta', by: 'about' }] },
+    );
     store.transact((tx) => tx.customers.update('c2', { phone: '1' }));
     await follower.waitFor(store.head);
     const leftTexts = () => {
