@@ -140,7 +140,8 @@ describe('outcomeBytesPerUser', () => {
     expect([(await post(echo('a'))).status, (await post(echo('b'))).status]).toEqual([200, 429]);
     await store.restore(snapshot);
     expect([(await post(echo('b'))).status, (await post(echo('c'))).status]).toEqual([200, 429]);
-    await eraseAsAdvised(store, { table: 'accounts', key: 'secret-account' });
+    // The results are the person's own, since the person has run the commands.
+    await eraseAsAdvised(store, { table: 'accounts', key: 'secret-account' }, { texts: ['ada'] });
     expect((await post(echo('c'))).status).toBe(200);
   });
 
