@@ -83,7 +83,10 @@ describe('a text in chunks', () => {
       edit(id, 4, 6, 'story');
     }
     const kept = read('two');
-    const receipt = await store.erase({ table: 'documents', key: 'one' });
+    const receipt = await store.erase(
+      { table: 'documents', key: 'one' },
+      { eraseIn: [{ place: 'all:streams', by: 'doc' }] },
+    );
     const inserts = [2, 3].map((offset) => store.batch(offset).events[0]!.data.insert);
     expect([receipt.isFound, read('one'), inserts, read('two')]).toEqual([true, '', ['', ''], kept]);
     using past = store.asOf(store.head - 1);

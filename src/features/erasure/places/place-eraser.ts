@@ -14,7 +14,7 @@ import { WITHOUT_CODEC } from '../texts/fixed-texts.js';
 import { valueId, valuesIn, withStrings } from '../texts/plain-values.js';
 import { TextReplacer } from '../texts/text-replacer.js';
 import { FoundPlaces, type Site } from './found-places.js';
-import { isCommon, Links, OWN, type Link, type SeenField } from './links.js';
+import { Links, OWN, type Link, type SeenField } from './links.js';
 import { IN_IDS, IN_STREAMS, nameOf, type Place } from './place-names.js';
 
 export class PlaceEraser {
@@ -123,7 +123,7 @@ export class PlaceEraser {
     return isFound && this.erases(IN_IDS, id, OWN, site) ? erasedId(id) : id;
   }
 
-  /** True if a stream loses its name: the key follows its prefix, or any identifier follows a prefix in `by`. */
+  /** True if a stream loses its name: an identifier follows its prefix. For a word or a number, `by` must name that. */
   losesStream(name: string | undefined, site?: Site): boolean {
     if (name === undefined || isErasedId(name)) return false;
     const { links } = this;
@@ -131,7 +131,7 @@ export class PlaceEraser {
     const hasKey = links.isKey(rest);
     if (hasKey && !this.isWholeRow) return false;
     if (!hasKey && !this.all.occursIn(name)) return false;
-    const isAnyPrefix = this.#eraseIn.get(IN_STREAMS)?.by === undefined && hasKey && !isCommon(rest);
+    const isAnyPrefix = this.#eraseIn.get(IN_STREAMS)?.by === undefined && links.isUnmistakable(rest);
     const link = isAnyPrefix || links.of(name).isOwn ? OWN : links.of({ [prefix]: rest }, false, name);
     if (hasKey && this.reaches(IN_STREAMS, link)) return true;
     if (hasKey && site !== undefined && link.seen?.isDoubtful === false) this.report(IN_STREAMS, link, site);

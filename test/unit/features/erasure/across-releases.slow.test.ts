@@ -146,7 +146,11 @@ describe.each([
       put('users', { id: 'u1', name: 'SECRET' }),
       emit('Sent', { to: 'SECRET' }),
     );
-    await run(withType(z.object({})), erase({ texts: ['SECRET'] }), save);
+    await run(
+      withType(z.object({})),
+      erase({ texts: ['SECRET'], eraseIn: [{ place: 'all:undefined', by: 'to' }] }),
+      save,
+    );
     expect(bytes()).not.toContain('SECRET');
     expect(await run(withType(z.object({ to: text })), dataIn('s'))).toEqual([{ to: 'erased' }]);
   });
@@ -172,7 +176,9 @@ describe.each([
       });
       const refused = (store: Store) => refusedPlaces(store.erase({ table: 'users', key: 'u1' }, {}));
       expect(await run(withTypes({ Linked }), refused)).toEqual({ 'all:undefined': 'keep' });
-      await expect(run(withTypes({}), erase({ texts: [url] }))).rejects.toMatchObject({
+      await expect(
+        run(withTypes({}), erase({ texts: [url], eraseIn: [{ place: 'all:undefined', by: 'url' }] })),
+      ).rejects.toMatchObject({
         reason: 'ReleaseTooOld',
         event: 'Linked',
       });

@@ -7,6 +7,7 @@ import { PastTable } from '../../../../src/features/past-states/partial/past-tab
 import { TableLoader } from '../../../../src/features/past-states/partial/table-loader.js';
 import { platform } from '../../../../src/platform/platform.js';
 import { HOUR, KINDS, openShop, START, tables, type Db } from '../../../support/stores/shop-history.js';
+import { eraseKeeping } from '../../../support/stores/erase-as-advised.js';
 
 const query = queryOn(tables);
 
@@ -55,7 +56,7 @@ describe.each(KINDS)('readAt on a store in a %s', (kind) => {
     const { store } = await openShop(kind, 300);
     const emails = (db: Db) => [...db.customers.scan()].map(({ email }) => email);
     expect(await readAt(store, 100, emails)).toContain('80@example.com');
-    const erased = store.erase({ table: 'customers', key: 'c1' });
+    const erased = eraseKeeping(store, { table: 'customers', key: 'c1' });
     await store.waitFor(301);
     const during = readAt(store, 100, emails);
     await erased;

@@ -11,7 +11,8 @@ openAsRollbacks();
 /** Shows that a release without `users` belongs to the same program. */
 const events = { Noted: event(z.object({}), { personal: [] }) };
 const users = (fields: z.ZodRawShape, options?: object) => ({ tables: { users: rowsWith(fields, options) }, events });
-const erase = (options?: object) => (store: Store) => eraseAsAdvised(store, { table: 'users', key: 'u1' }, options);
+const erase = (options?: object) => (store: Store) =>
+  eraseAsAdvised(store, { table: 'users', key: 'u1' }, { eraseIn: [{ place: 'all:meta', by: 'about' }], ...options });
 /** Writes a text about the row into `meta`. */
 const note = (said: string) => (store: Store) =>
   store.transact(() => undefined, { evenEmpty: true, meta: { note: said, about: 'u1' } });

@@ -22,6 +22,7 @@ import { eraseAsAdvised, refusedPlaces } from '../../../../support/stores/erase-
 const PATIENT = { timeout: 20_000 };
 const ADA = { table: 'jobs', key: 'ada' } as const;
 const NAME = { fields: { name: 'erased' } };
+const NAME_AND_SEEN = { ...NAME, eraseIn: [{ place: 'projection:seen', by: 'id' }] };
 const job = (id: string) => ({ id, name: `${id}@example.org` });
 const namesAt = (node: TestNode, index: number) =>
   readAt(node.store, node.offsetOf(index), (db) => Array.from(db.jobs.scan(), ({ name }) => name));
@@ -182,7 +183,7 @@ it('erases from a projection that is yet to be rebuilt', async () => {
   const release = { ...emitting, release: 2, projections, rebuild: 'online', previous };
   const node = await open('n1', release);
   await expect(node.waitForRebuilds()).rejects.toMatchObject({ code: 'ProjectionStale' });
-  await eraseAsAdvised(node, ADA, NAME);
+  await eraseAsAdvised(node, ADA, NAME_AND_SEEN);
   expect([filesWith('ada@', root), node.status().rebuilds?.length]).toEqual([[], 1]);
   await node.close();
   isBroken = false;
@@ -199,7 +200,7 @@ it('continues an online build after the erasure, on every member', async () => {
   const all = await Promise.all(['n1', 'n2', 'n3'].map((id) => open(id, release)));
   const leader = () => all.find((node) => node.status().leader === node.consensus.id);
   await expect.poll(() => leader()?.status().rebuilds, PATIENT).toMatchObject([{ state: 'failed' }]);
-  await eraseAsAdvised(leader()!, ADA, { ...NAME });
+  await eraseAsAdvised(leader()!, ADA, NAME_AND_SEEN);
   isBroken = false;
   for (const node of all) {
     await expect.poll(() => node.status().rebuilds, PATIENT).toBeUndefined();
@@ -329,7 +330,7 @@ it('does not fold older events into a projection that skipBackfill has added', a
   });
   await node.waitForRelease();
   await node.run('add', job('ada'));
-  expect(await eraseAsAdvised(node, ADA, NAME)).toMatchObject({ refolded: [], searched: ['seen'] });
+  expect(await eraseAsAdvised(node, ADA, NAME_AND_SEEN)).toMatchObject({ refolded: [], searched: ['seen'] });
   expect([rowsIn(node.store.now(), 'seen').length, filesWith('ada@', root)]).toEqual([1, []]);
 });
 
