@@ -127,7 +127,7 @@ export class PlaceEraser {
   losesStream(name: string | undefined, site?: Site): boolean {
     if (name === undefined || isErasedId(name)) return false;
     const { links } = this;
-    const [prefix, rest] = partsOfStream(name);
+    const [prefix, rest] = links.isKey(name) ? ['', name] : partsOfStream(name);
     const hasKey = links.isKey(rest);
     if (hasKey && !this.isWholeRow) return false;
     if (!hasKey && !this.all.occursIn(name)) return false;

@@ -271,7 +271,7 @@ describe('with a log', () => {
       retain: 'all',
     });
     await store.transact((tx) => void tx.emit('Paid', { cents: 1, note: '' }, { stream: 'ada' }));
-    await eraseAsAdvised(store, { table: 'accounts', key: 'ada' }, { texts: ['ada'] });
+    await eraseAsAdvised(store, { table: 'accounts', key: 'ada' }, { eraseIn: [{ place: 'all:streams', by: '' }] });
     await store.transact((tx) => void tx.emit('Paid', { cents: 1, note: '' }, { stream: 'bob' }));
     expect([store.stream('ada').head, errors]).toEqual([0, []]);
   });
