@@ -56,10 +56,10 @@ export function checkExpectations(expected: unknown, parts: ExpectationParts): v
 /** Makes a test of whether expectations may depend on some tables. That of a head depends on all. */
 export function mayDependOn(expected: unknown, { trackReads }: ExpectationParts) {
   return (tables: ReadonlySet<string>): boolean => {
-    const depends = (one: object): boolean =>
-      'query' in one
-        ? tablesOf(trackReads((one as QueryExpectation).query).reads).some((name) => tables.has(name))
-        : !('stream' in one);
+    const depends = (one: { readonly query?: Parameters<TrackReads>[0] }): boolean =>
+      one.query === undefined
+        ? !('stream' in one)
+        : tablesOf(trackReads(one.query).reads).some((name) => tables.has(name));
     try {
       return ([expected].flat() as object[]).some(depends);
     } catch {

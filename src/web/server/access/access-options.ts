@@ -36,11 +36,11 @@ export interface AccessRule<S extends Tables, N extends keyof S, U extends User 
    * check.
    *
    * A command fails with `HiddenFieldRemoved` if it writes a whole row, with `put` for example, that removes a field
-   * which is hidden from its user, or changes one that has a default. The callback of `update` can do both.
+   * which is hidden from its user, sets one to null, or changes one that has a default. The callback of `update` may.
    *
    * The table of a `topN`, `groupBy` or `join` does not inherit the rules of its sources. If it may show their hidden
-   * fields, `serve` requires its own `hide`. A constant list must be `[]`, or have all fields of a `topN` or `groupBy`
-   * that show them.
+   * fields, `serve` requires its own `hide`. That must be a constant `[]`, or have all fields that are known to show
+   * hidden ones.
    *
    * A `topN` nests the rows of its source. Name such a field as `row.cost`. The fields of `by` cannot be hidden, and
    * `rank` still tells the order of the index. A nested row alone cannot be told from a row of the source, so
