@@ -59,6 +59,12 @@ export async function openSender(dir: string, socketPath: string, fsync?: FileLo
     /** Sends what is due. Returns the number of events that were ever emitted. */
     finish: async () => {
       await store.effects.idle();
+      // On a busy machine, four kills in a row can interrupt the same delivery, which parks it and blocks its stream.
+      for (const { key, parked } of store.effects.parked()) {
+        if (!parked?.error.includes('has crashed')) throw new Error(`a delivery is parked: ${parked?.error}`);
+        await store.effects.retry(key);
+      }
+      await store.effects.idle();
       const n = store.now().last.get('all')?.n ?? 0;
       await store.close();
       socket.end();
