@@ -1,4 +1,4 @@
-import type { LogPlan, ReleaseChange, ReleasePlan, Skipped } from 'memoir';
+import type { LogPlan, ProjectionCheck, ReleaseChange, ReleasePlan, Skipped } from 'memoir';
 import { currentIn, logOfReleases, skippedField, type ListedRelease } from 'memoir/internal';
 
 import type { Program } from '../data/definitions.js';
@@ -8,8 +8,7 @@ import { EXIT, type ExitCode } from '../failure.js';
 import { countOf } from '../output/log-facts.js';
 import { PROGRESS_INTERVAL_MS } from '../output/read-progress.js';
 import type { Terminal } from '../output/terminal.js';
-import { Findings, type Finding } from './findings.js';
-import { SetChecks } from './set-checks.js';
+import { type Finding, Findings, findingText } from './findings.js';
 import { SetReader, type StoreSet } from './store-set.js';
 import { summaryOf } from './store-summary.js';
 
@@ -125,5 +124,28 @@ class SetPlanner {
   #plan(ofStore: LogPlan, options: PlanOptions = {}): Promise<ReleasePlan> {
     const log = { ...ofStore, listedReleases: this.#listed };
     return planProgram(this.#program, log, options);
+  }
+}
+
+/** Combines the checks of many stores. A projection gets one entry for each result that it has in some store. */
+class SetChecks {
+  readonly #entries = new Map<string, Omit<ProjectionCheck, 'details'> & { readonly findings: Findings }>();
+
+  get all(): readonly ProjectionCheck[] {
+    const entries = [...this.#entries.values()];
+    const differs = (name: string) => entries.some((one) => one.name === name && one.result === 'different');
+    // A projection is equal only if it differs in no store.
+    return entries
+      .filter(({ name, result }) => result !== 'equal' || !differs(name))
+      .map(({ findings, ...entry }) => ({ ...entry, details: findings.all.map(findingText) }));
+  }
+
+  add(store: string, checks: readonly ProjectionCheck[]): void {
+    for (const { details, ...check } of checks) {
+      const key = `${check.isInconclusive ? 'inconclusive' : check.result} ${check.name}`;
+      const entry = this.#entries.get(key) ?? { ...check, findings: new Findings() };
+      entry.findings.add(store, details.slice(0, 1));
+      this.#entries.set(key, entry);
+    }
   }
 }

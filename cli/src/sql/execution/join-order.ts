@@ -14,7 +14,6 @@
 import { sourcesIn, type Expression, type Select, type Source } from '../statement.js';
 import { stepsPerRowOf } from './budget.js';
 import type { Execution } from './execution.js';
-import { reduceOuterJoins } from './outer-joins.js';
 import { TableAccess, type AccessPath } from './table-access.js';
 
 export interface JoinPlan {
@@ -185,4 +184,41 @@ function rowsPerOuterRow({ path, isLeftJoin }: Loop): number {
 /** The first of the choices with the lowest cost. There must be one. */
 function cheapest<A>(choices: readonly A[], costOf: (choice: A) => number): A {
   return choices.reduce((best, choice) => (costOf(choice) < costOf(best) ? choice : best));
+}
+
+/**
+ * Turns a left join into an inner join if a condition rejects the null-extended rows that it adds. The result is the
+ * same, and its table can then come anywhere in the order.
+ */
+function reduceOuterJoins(select: Select): Pick<Select, 'conditions' | 'leftJoins'> {
+  const conditions = [...select.conditions];
+  const leftJoins = new Map(select.leftJoins);
+  // From the last to the first, because the `on` of a reduced join may reject the null-extended rows of an earlier one.
+  for (const [source, on] of [...leftJoins].reverse()) {
+    if (!conditions.some((condition) => isStrictIn(condition, source))) continue;
+    leftJoins.delete(source);
+    conditions.push(...on);
+  }
+  return { conditions, leftJoins };
+}
+
+/** True if the expression is null whenever all columns of the source are. False if that is not certain. */
+function isStrictIn(expression: Expression, source: Source): boolean {
+  const isStrict = (operand: Expression): boolean => isStrictIn(operand, source);
+  switch (expression.kind) {
+    case 'column':
+      return expression.source === source;
+    case 'comparison':
+      return expression.operator !== 'is' && expression.operands.some(isStrict);
+    case 'arithmetic':
+    case 'cast':
+    case 'function':
+    case 'like':
+    case 'not':
+      return expression.operands.some(isStrict);
+    case 'in':
+      return isStrict(expression.operands[0]!);
+    default:
+      return false;
+  }
 }
