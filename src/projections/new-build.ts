@@ -1,12 +1,17 @@
-import { platform } from '../platform/platform.js';
-import type { EngineDefinitions } from '../engine/tables/engine-definitions.js';
-import type { ProjectionDefinition } from './definition/projection.js';
-import { Engine } from '../engine/tables/engine.js';
-import { StandaloneProjection, tablesForRebuild } from './building/standalone-projection.js';
-import type { StandaloneProjectionParts } from './building/standalone-projection.js';
-import { OnlineBuild, type OnlineBuildOptions } from './building/online-build.js';
-import { loadLastFolded } from './last-folded.js';
 import type { StoreWriter } from '../core/store-writer.js';
+import { copyRows } from '../engine/tables/copy-rows.js';
+import type { EngineDefinitions } from '../engine/tables/engine-definitions.js';
+import { Engine } from '../engine/tables/engine.js';
+import type { PinnedState } from '../engine/views/view.js';
+import { storedVersion } from '../log/system-catalog/projection-versions.js';
+import { platform } from '../platform/platform.js';
+import { OnlineBuild, type OnlineBuildOptions } from './building/online-build.js';
+import {
+  StandaloneProjection,
+  tablesForRebuild,
+  type StandaloneProjectionParts,
+} from './building/standalone-projection.js';
+import type { ProjectionDefinition } from './definition/projection.js';
 import type { ProjectionParts } from './projections-feature.js';
 
 /**
@@ -80,4 +85,31 @@ export function newBuild(
     bytesSince: (offset) => retention.versions.bytesBetween(offset, log.head),
     roundBytes: Math.min(ROUND_BYTES, settings.pinnedBytesMax / 8),
   });
+}
+
+/**
+ * Loads the last state in which a projection was up to date, so that only the batches after it need to be folded. That
+ * is how a projection continues if the log no longer has its first batches.
+ *
+ * @returns the offset of that state; undefined if there is none
+ * @throws `ProjectionStale` if its rows cannot be reconstructed
+ */
+function loadLastFolded(
+  parts: ProjectionParts,
+  { definition, engine, group, upstream }: StandaloneProjection,
+): number | undefined {
+  // Other projections in the same build need the first batches.
+  if (group.length > 1 || upstream !== undefined) return undefined;
+  const { projectionPast, retention, reconstruction, allMetadata } = parts;
+  const { name, version } = definition;
+  const offset = projectionPast.atHead.firstMissed(name) - 1;
+  const found = storedVersion(allMetadata.at(-1)!.sequences, name);
+  if (found !== version || !(offset > 0) || offset < parts.retained.floor - 1) return undefined;
+  const past: Pick<PinnedState, 'tables' | 'version' | 'checkTable'> =
+    projectionPast.sourceOf(offset) === 'memory'
+      ? { tables: parts.engine.tables, version: retention.versions.at(offset) }
+      : reconstruction.stateAt(offset);
+  for (const table of definition.tables.keys()) past.checkTable?.(table);
+  copyRows(past.tables, past.version, engine);
+  return offset;
 }

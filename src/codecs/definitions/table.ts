@@ -1,25 +1,24 @@
 import { invalidDefinition as invalid, show } from '../../platform/errors.js';
 import { OwnDefinitions } from '../../platform/runtime/own-definitions.js';
-import { isCodec, isObject, type Codec } from '../values/codec.js';
 import { checkAliases, withFieldOptions } from '../schema/field-options.js';
-import { checkIndex, PRIMARY } from './check-index.js';
-import { checkExpires } from './check-expires.js';
-import { checkQuota } from './check-quota.js';
-import { checkReferences } from './check-reference.js';
-import { compileIndex, type IndexDefinition } from './index-definition.js';
-import { allowsUndefined } from '../values/codec.js';
-import { withMemberShapes } from '../values/refined-intersections.js';
-import { normalizerOf, type Normalize } from '../values/validate-and-copy.js';
-import { checkField, checkKeyField, isImmutable, rowFields, type RowFields } from './row-fields.js';
+import { keySorter, sortingKeys, type SortKeys } from '../shapes/key-order.js';
 import { shapeOf } from '../shapes/shape-from-codec.js';
+import { hasKind, isFlatRecord, type Shape } from '../shapes/shape.js';
 import { readSchema, type ReadSchema } from '../standard-schema/read-schema.js';
 import type { StandardSchema } from '../standard-schema/standard-schema.js';
 import type { Schema } from '../standard-schema/standard-types.js';
-import { hasKind, isFlatRecord, type Shape } from '../shapes/shape.js';
+import { isCodec, isObject, type Codec, allowsUndefined } from '../values/codec.js';
+import { withMemberShapes } from '../values/refined-intersections.js';
+import { normalizerOf, type Normalize } from '../values/validate-and-copy.js';
+import { checkIndex, PRIMARY } from './check-index.js';
+import { checkQuota } from './check-quota.js';
+import { checkReferences } from './check-reference.js';
+import { compileIndex, type IndexDefinition } from './index-definition.js';
+import { keyTypesOf } from './key-types.js';
 import type { ReferenceDefinition } from './reference-types.js';
-import type { Quota, Table, TableOptions } from './table-types.js';
+import { checkField, checkKeyField, isImmutable, rowFields, type RowFields } from './row-fields.js';
 import type { TableHistory } from './table-history.js';
-import { keySorter, sortingKeys, type SortKeys } from '../shapes/key-order.js';
+import type { Quota, Table, TableOptions } from './table-types.js';
 
 /** A table's constraints. Features enforce them. The core only validates them, so clients can share definitions. */
 export interface TableConstraints {
@@ -173,4 +172,15 @@ function checkPrimaryKey(value: unknown, fields: RowFields): readonly string[] {
   }
   if (new Set(names).size < names.length) throw invalid(PRIMARY, 'names a field twice');
   return Object.freeze([...(names as readonly string[])]);
+}
+
+/** Validates the name of the field that says when a row expires. @throws `DefinitionInvalid` */
+function checkExpires(value: unknown, codec: Codec, fields: RowFields): string | undefined {
+  if (value === undefined) return undefined;
+  checkField('expires', value, fields);
+  const types = [...keyTypesOf(codec, value as string)];
+  const isTime = types.length === 1 && ['Date', 'number', 'unknown'].includes(types[0]!);
+  if (isTime) return value as string;
+  const found = types.length === 0 ? 'has no values' : `is ${types.join(' or ')}`;
+  throw invalid('expires', `must name a field of Dates, or one of milliseconds, but ${show(value)} ${found}`);
 }

@@ -1,6 +1,6 @@
-import { show } from '../../platform/errors.js';
 import type { FieldShape, Shape } from '../../codecs/shapes/shape.js';
 import { isPlainObject } from '../../codecs/values/plain-data.js';
+import { MemoirError, show } from '../../platform/errors.js';
 import {
   ALWAYS,
   type Column,
@@ -12,12 +12,22 @@ import {
   type OrderTerm,
   type Selection,
 } from '../checked-query.js';
-import { elementsOf, fieldOf, findField, followRelations, lookUp, typesOf, unknownName } from './catalog.js';
-import type { Relation, Scope, TableScope } from './catalog.js';
-import { checkWhere, linkOf, type OnParam } from './check-condition.js';
-import { checkPaging } from './check-paging.js';
+import {
+  elementsOf,
+  fieldOf,
+  findField,
+  followRelations,
+  lookUp,
+  typesOf,
+  unknownName,
+  type Relation,
+  type Scope,
+  type TableScope,
+} from './catalog.js';
+import { checkWhere, isParam, linkOf, type OnParam } from './check-condition.js';
+import { readCursor, turned } from './cursor.js';
 import { invalidQuery } from './errors.js';
-import { entriesOf, mapList, type Property } from './to-data.js';
+import { entriesOf, type Fields, mapList, type Property } from './to-data.js';
 
 type Options = Record<string, unknown>;
 
@@ -37,6 +47,8 @@ const TIME_TYPES: readonly string[] = ['date', 'number', 'string', 'plain'];
 
 /** The suffix of a relation's name in `orderBy` that sorts by the number of related rows. */
 const COUNT = '.$count';
+
+type Paging = Pick<Selection, 'order' | 'isBackward' | 'after' | 'offset' | 'limit'>;
 
 /**
  * Checks the options of a query or of related rows. It rewrites `orderBy` and `groupBy` in `data` to their data form.
@@ -259,4 +271,28 @@ function findCount(table: Scope, name: string): Column | undefined {
 function linkToFirst(relation: Relation): Column['via'][number] {
   const order = relation.target.primaryKey.map((field) => ({ path: [field], descending: false }));
   return { ...linkOf(relation, ALWAYS), order };
+}
+
+/** Checks the options that choose a part of a list: `after`, `before`, `offset` and `limit`. */
+function checkPaging(order: readonly OrderTerm[], options: Fields, at: string, onParam: OnParam): Paging {
+  const [limit, offset, after, before] = ['limit', 'offset', 'after', 'before'].map((name) =>
+    isParam(options[name], `${at}.${name}`, onParam) ? undefined : options[name],
+  );
+  if (after !== undefined && before !== undefined) throw invalidQuery(`${at}.before`, 'cannot be combined with after');
+  const direction = before === undefined ? { order } : turned({ order });
+  const given = before === undefined ? after : before;
+  const cursor = given === undefined ? undefined : readCursor(direction, given);
+  if (cursor?.isTurned)
+    throw new MemoirError('TokenInvalid', `${at}: pass the cursor next as after, and the cursor previous as before`);
+  return {
+    ...direction,
+    after: cursor?.after,
+    offset: checkCount(offset, `${at}.offset`),
+    limit: checkCount(limit, `${at}.limit`) ?? Infinity,
+  };
+}
+
+function checkCount(count: unknown, at: string): number | undefined {
+  if (count === undefined || (typeof count === 'number' && Number.isSafeInteger(count) && count >= 0)) return count;
+  throw invalidQuery(at, `must be a whole number from 0, got ${show(count)}`);
 }
