@@ -1,12 +1,14 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
+import { compareBounds, type KeyInterval, type RangeBound } from '../../codecs/keys/key-range.js';
 import type { Key } from '../../codecs/keys/key.js';
+import type { TableIndex } from '../../engine/indexes/table-index.js';
 import type { Engine } from '../../engine/tables/engine.js';
 import type { TableState } from '../../engine/tables/table-state.js';
-import type { UntypedTableWriter } from '../../txn/writes/table-writer.js';
+import type { ScanPlan } from '../../engine/views/scan-iterator.js';
 import type { BodyWrites } from '../../txn/transaction-hooks.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
+import type { UntypedTableWriter } from '../../txn/writes/table-writer.js';
 import type { References } from '../references/references.js';
-import { HiddenRanges } from './hidden-ranges.js';
 import type { PrivateEngine } from './private-engine.js';
 
 /** The effect of a statement: a row to store, or the keys of those to delete. */
@@ -25,6 +27,11 @@ export interface Mark {
   readonly changes: number;
   readonly loads: number;
   readonly writes: number;
+}
+
+interface HiddenRange extends KeyInterval {
+  /** The savepoint by which the transaction had replaced or deleted all rows in this range. */
+  readonly savepoint: number;
 }
 
 /** The part of a table that a transaction has written. */
@@ -152,4 +159,43 @@ export class OwnWrites implements BodyWrites {
     for (const [name, index] of this.#firstChanges) if (index >= writes) this.#firstChanges.delete(name);
     while (this.#loads.length > loads) this.#loads.pop()!.copied--;
   }
+}
+
+/**
+ * Remembers, per index, the range at the start of the last scan whose rows the transaction has replaced or deleted. A
+ * body that takes the first row of a queue and deletes it, n times, would otherwise skip n² rows.
+ */
+class HiddenRanges {
+  readonly #forward = new Map<TableIndex, HiddenRange>();
+  readonly #backward = new Map<TableIndex, HiddenRange>();
+
+  /**
+   * Removes the hidden range from the start of a scan's interval.
+   *
+   * @param savepoint the last write that the scan sees
+   */
+  narrow({ index, interval, reverse }: ScanPlan, savepoint: number): KeyInterval {
+    const hidden = (reverse ? this.#backward : this.#forward).get(index);
+    const { low, high } = interval;
+    if (hidden === undefined || hidden.savepoint > savepoint || !contains(hidden, reverse ? high : low))
+      return interval;
+    if (reverse) return { low, high: contains(interval, hidden.low) ? hidden.low : low };
+    return { low: contains(interval, hidden.high) ? hidden.high : high, high };
+  }
+
+  /** Records that all rows from the start of a scan up to a key are hidden. */
+  record({ index, interval: { low, high }, reverse }: ScanPlan, parts: Key, savepoint: number): void {
+    if (reverse) this.#backward.set(index, { low: { parts, side: -1, isPrefix: false }, high, savepoint });
+    else this.#forward.set(index, { low, high: { parts, side: 1, isPrefix: false }, savepoint });
+  }
+
+  /** Call when writes were undone. @param savepoint the one that the transaction has returned to */
+  forgetAfter(savepoint: number): void {
+    for (const ranges of [this.#forward, this.#backward])
+      for (const [index, range] of ranges) if (range.savepoint > savepoint) ranges.delete(index);
+  }
+}
+
+function contains({ low, high }: KeyInterval, bound: RangeBound): boolean {
+  return compareBounds(low, bound) <= 0 && compareBounds(bound, high) <= 0;
 }

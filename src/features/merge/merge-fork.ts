@@ -1,24 +1,28 @@
-import { isPlainObject } from '../../codecs/values/plain-data.js';
 import { roleOf } from '../../codecs/schema/table-roles.js';
+import { shapeToJson } from '../../codecs/shapes/shape-json.js';
+import { isPlainObject } from '../../codecs/values/plain-data.js';
+import type { StoreWriter } from '../../core/store-writer.js';
 import type { Position } from '../../log/position.js';
 import { recordReplay } from '../../log/system-catalog/replays.js';
 import { isReserved, raiseSequence } from '../../log/system-catalog/sequences.js';
+import { upgradesIn, upgradeStatus } from '../../log/system-catalog/upgrade-progress.js';
+import type { Abort } from '../../platform/async/abort.js';
+import { refusePromise } from '../../platform/async/promises.js';
 import { getOrInsert } from '../../platform/collections/maps.js';
-import { MemoirError } from '../../platform/errors.js';
-import type { StoreWriter } from '../../core/store-writer.js';
+import { checkOptions, type ErrorFields, MemoirError } from '../../platform/errors.js';
+import type { Committer } from '../../txn/commit/committer.js';
 import { PublicTransaction } from '../../txn/transaction.js';
 import type { EventParts } from '../events/events-feature.js';
 import { eventsOf } from '../events/transaction-events.js';
-import { checkDefinitions } from './check-definitions.js';
+import type { AnyResolve } from './conflicts.js';
 import type { MergeParts } from './expired-rows.js';
 import { readFork } from './fork-changes.js';
-import { FORK_LINK, type ForkChanges, type ForkLink, type HasForkLink } from './fork-link.js';
+import { FORK_LINK, type ForkChanges, type ForkLink, type HasForkLink, type LaterBatches } from './fork-link.js';
 import { changesTimer, firedTimersError, renumberTimers, timerCommandsError } from './fork-timers.js';
-import { afterLaterBatches } from './later-batches.js';
 import { MergeAttempts } from './merge-attempts.js';
-import { mergeSettings, type AnyMergeOptions, type MergeSettings } from './merge-settings.js';
+import type { ReplayWarning } from './merge-types.js';
 import { byKind, warningsError, warningsOf } from './replay-warnings.js';
-import { commitMerge, previewMerge, type Merge } from './run-merge.js';
+import { checkTypes, commitMerge, type Merge, previewMerge } from './run-merge.js';
 
 type Parts = MergeParts & EventParts;
 
@@ -35,6 +39,27 @@ interface MergeCall extends MergeSettings {
 }
 
 const attemptsByFork = new WeakMap<AnyFork, MergeAttempts>();
+
+interface AnyMergeOptions {
+  readonly resolve?: AnyResolve;
+  readonly events?: boolean;
+  readonly timers?: boolean;
+  readonly catchUp?: boolean;
+  readonly ignoreWarnings?: unknown;
+  readonly dryRun?: boolean;
+  readonly meta?: unknown;
+  readonly id?: string;
+  readonly signal?: Abort;
+}
+
+interface MergeSettings extends AnyMergeOptions {
+  readonly refuses: (warning: ReplayWarning) => boolean;
+}
+
+const OPTIONS = ['resolve', 'events', 'timers', 'catchUp', 'ignoreWarnings', 'dryRun', 'meta', 'id', 'signal'];
+
+/** An attempt fails only if a batch that has come during it needs data that are not in memory. */
+const REPLAYS_MAX = 50;
 
 /** Implements `merge`. */
 export async function mergeFork(
@@ -150,4 +175,95 @@ function checkMergeable(link: ForkLink<Parts>, attempts: MergeAttempts): void {
 /** Leaves out the tables that the parent maintains by itself. */
 function mergeable({ parts }: ForkLink<Parts>, theirs: ForkChanges): ForkChanges {
   return { ...theirs, changes: theirs.changes.filter(({ table }) => roleOf(parts, table).merge !== 'skip') };
+}
+
+/** @throws `OptionInvalid` */
+function mergeSettings(options: AnyMergeOptions): MergeSettings {
+  checkOptions('merge', options, OPTIONS);
+  const { resolve, events, timers, catchUp, dryRun, ignoreWarnings = [] } = options;
+  checkTypes('function', { resolve });
+  checkTypes('boolean', { events, timers, catchUp, dryRun });
+  const isAccepted = acceptance(ignoreWarnings);
+  return { ...options, refuses: (warning) => (timers === true || warning.kind !== 'timer') && !isAccepted(warning) };
+}
+
+function acceptance(given: unknown): (warning: ReplayWarning) => boolean {
+  if (Array.isArray(given)) return ({ kind }) => given.includes(kind);
+  if (typeof given !== 'function') {
+    const message = 'ignoreWarnings must be a list of kinds, or a function';
+    throw new MemoirError('OptionInvalid', message, { path: 'ignoreWarnings' });
+  }
+  return (warning) => {
+    const isAccepted = (given as (one: ReplayWarning) => unknown)(warning);
+    refusePromise('ignoreWarnings', isAccepted);
+    return Boolean(isAccepted);
+  };
+}
+
+/** Refuses data that would mean something else under the parent's definitions. @throws `SchemaIncompatible` */
+function checkDefinitions({ parent, parts }: ForkLink<EventParts>, { changes, events, sequences }: ForkChanges): void {
+  for (const table of new Set(changes.map((change) => change.table)))
+    if (tableVersion(parent, table) !== tableVersion(parts, table))
+      throw definitionsError(`defines the table ${table} otherwise`, { table });
+  for (const event of new Set(events.map(({ type }) => type)))
+    if (eventVersion(parent, event) !== eventVersion(parts, event))
+      throw definitionsError(`defines the event ${event} otherwise`, { event });
+  // Refuse upgrades that only the fork has run: the parent would run them again, on the upgraded rows.
+  for (const name of upgradesIn(new Map(sequences)))
+    if (upgradeStatus(parent.pending.sequences, name) === undefined)
+      throw definitionsError(`has run the upgrade ${name}`);
+}
+
+function tableVersion({ engine, settings }: EventParts, name: string): string | undefined {
+  const definition = engine.tables.get(name)?.definition;
+  if (definition === undefined) return undefined;
+  const version = definition.history?.().version;
+  return JSON.stringify([
+    shapeToJson(definition.shape),
+    definition.primaryKey,
+    version,
+    settings.derivedTables.has(name),
+  ]);
+}
+
+function eventVersion({ settings }: EventParts, type: string): string | undefined {
+  const definition = settings.events.get(type);
+  return definition && JSON.stringify([shapeToJson(definition.shape), definition.migrations.length]);
+}
+
+function definitionsError(cause: string, fields: ErrorFields = {}): MemoirError {
+  const reason = `the fork ${cause}`;
+  const message = `${reason}, so it cannot be merged: open the parent with the same definitions, and fork again`;
+  return new MemoirError('SchemaIncompatible', message, { ...fields, reasons: [reason] });
+}
+
+/**
+ * Replays all later batches, then runs `work` in the same event loop turn as the last of them.
+ *
+ * A merge after a replay must account for every batch up to its own, although the parent goes on committing. So it
+ * replays the later batches, too: most in time slices, and the last ones in the same turn as its commit.
+ *
+ * @param writer undefined if `work` commits nothing
+ */
+async function afterLaterBatches(
+  later: LaterBatches,
+  committer: Committer,
+  writer: StoreWriter | undefined,
+  work: () => unknown,
+): Promise<unknown> {
+  // On a shared log, do not replay pending batches: they can be reverted, which the fork's copy cannot follow.
+  const mayRevert = (): boolean => writer?.commitExclusively !== undefined && committer.pending.length > 0;
+  const attempt = (): unknown => (!mayRevert() && later.finish() ? work() : undefined);
+  for (let attempts = 0; attempts < REPLAYS_MAX; attempts++) {
+    await later.read();
+    const result = await (writer === undefined
+      ? attempt()
+      : (writer.commitExclusively?.(attempt) ?? writer.commit(attempt)));
+    if (result !== undefined) return result;
+    await committer.waitForPending(false);
+  }
+  throw new MemoirError(
+    'Conflict',
+    'the merge cannot keep up with the commands of the store: merge again when fewer come',
+  );
 }

@@ -1,9 +1,12 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { prefixInterval } from '../../codecs/keys/key-range.js';
 import type { Key } from '../../codecs/keys/key.js';
-import type { MemoirError } from '../../platform/errors.js';
-import { tupleOf, type AnyChange } from '../../log/batch.js';
+import { cloneData } from '../../codecs/values/plain-data.js';
 import type { Engine } from '../../engine/tables/engine.js';
+import type { TableState } from '../../engine/tables/table-state.js';
+import { tupleOf, type AnyChange } from '../../log/batch.js';
+import { MemoirError, show } from '../../platform/errors.js';
+import type { WriteContext } from '../../txn/writes/write-context.js';
 import {
   firstReferrer,
   isSameReference,
@@ -12,11 +15,16 @@ import {
   type References,
   type TableReference,
 } from './references.js';
-import type { TableState } from '../../engine/tables/table-state.js';
-import type { WriteContext } from '../../txn/writes/write-context.js';
-import { missingRowError, stillReferencedError } from './reference-errors.js';
 
 type Tables = Engine['tables'];
+
+/** A row, with its primary key, and the key that it refers to. */
+interface BrokenReference {
+  readonly reference: TableReference;
+  readonly row: Row;
+  readonly key: Key;
+  readonly referenced: Key;
+}
 
 /** Checks the references of a row that a statement has written. @throws `RowInvalid` */
 export function checkWrittenRow(
@@ -78,4 +86,42 @@ function brokenBy(
   const referenced = missingKey(tables, reference, row);
   if (referenced === undefined) return undefined;
   return missingRowError({ reference, row, key: tables.get(reference.table)!.keyOf(row), referenced });
+}
+
+/** The error for a row that refers to a row that does not exist. */
+function missingRowError(broken: BrokenReference): MemoirError {
+  const { reference, key, referenced } = broken;
+  const { table, target, name } = reference;
+  return violation(
+    broken,
+    `${table} ${textOf(key)} refers to ${target} ${textOf(referenced)}, which does not exist (reference ${name}): ` +
+      'insert that row first, or refer to another one',
+  );
+}
+
+/** The error for the deletion of a row that another row refers to. */
+function stillReferencedError(broken: BrokenReference): MemoirError {
+  const { reference, key, referenced } = broken;
+  const { table, target, name } = reference;
+  return violation(
+    broken,
+    `${target} ${textOf(referenced)} cannot be deleted, because ${table} ${textOf(key)} refers to it (reference ` +
+      `${name}): delete or change that row first`,
+  );
+}
+
+function violation({ reference, row, key, referenced }: BrokenReference, message: string): MemoirError {
+  const { table, target, fields } = reference;
+  return new MemoirError('RowInvalid', message, {
+    reason: 'ReferenceViolation',
+    table,
+    key,
+    row: cloneData(row),
+    referenced: { table: target, key: referenced },
+    path: fields.join(','),
+  });
+}
+
+function textOf(key: Key): string {
+  return key.map(show).join(', ');
 }

@@ -8,26 +8,28 @@
 // 4. No timer fires before the clock has reached its time, even if the log, and so `tx.at`, is dated ahead.
 // 5. If a command is rejected, a second transaction fires the timer without it, and has the code in its `meta`.
 
+import type { StoreWriter } from '../../core/store-writer.js';
 import type { Meta } from '../../log/batch.js';
+import { isThenable } from '../../platform/async/promises.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
-import { isThenable } from '../../platform/async/promises.js';
-import type { StoreWriter } from '../../core/store-writer.js';
-import { PublicTransaction } from '../../txn/transaction.js';
 import { NO_OPTIONS } from '../../txn/transaction-runner.js';
+import { PublicTransaction } from '../../txn/transaction.js';
+import { runWithEvents } from '../commands/execute-call.js';
 import { Rejection, rejectionReason } from '../commands/rejection.js';
+import type { EventParts } from '../events/events-feature.js';
+import { oldEventsOf, type OldEvents } from '../events/old-events.js';
 import { LEFT_PREFIX } from '../events/stored-event.js';
 import { Alarm, type DueWork } from '../expiry/alarm.js';
 import { ExpiryClock } from '../expiry/expiry-clock.js';
 import { fireTimer, firingMeta, parkedError, parkTimer, storedMessage } from './fire-timer.js';
 import { hasDefinitionsFor } from './left-timers.js';
-import { MissedEvents } from './missed-events.js';
 import { nextTimeOf } from './next-time.js';
 import { runCommandOf } from './run-command.js';
 import { commandOfTimer, type TimerRow } from './timer-row.js';
 import { TIMER_STATEMENTS } from './timer-statements.js';
-import type { SchedulingTransaction } from './timer-writer.js';
 import type { FiredTimers } from './timer-types.js';
+import type { SchedulingTransaction } from './timer-writer.js';
 import type { TimerParts } from './timers-feature.js';
 
 /** The most timers that fire in one turn of the event loop. A durable log appends their batches as a group. */
@@ -200,4 +202,41 @@ export class TimerRunner implements DueWork {
 /** A rebuild reports its own failure. Until it ends, the alarm tries again after each `retryMs`. */
 function ignoreRebuild(error: unknown): void {
   if (!(error instanceof MemoirError && error.code === 'ProjectionStale')) throw error;
+}
+
+/** Loads the events that the commands of timers need, but only a shared log has, and has the timers fire again. */
+class MissedEvents {
+  readonly #events: OldEvents | undefined;
+  readonly #streams = new Set<string>();
+
+  constructor(parts: EventParts) {
+    this.#events = oldEventsOf(parts);
+  }
+
+  /** True if a command has missed events, so that no timer can fire before they are loaded. */
+  exist(): boolean {
+    return this.#streams.size > 0;
+  }
+
+  /** Runs a handler. @throws `Aborted` if it has missed events, even if it has caught that error */
+  watch(tx: object, handler: () => void): void {
+    if (this.#events === undefined) handler();
+    else runWithEvents(tx, this.#events, this.#streams, handler);
+  }
+
+  /** Repeats `fire` until no command misses events, and returns all outcomes. */
+  untilLoaded<A>(fire: () => A[] | Promise<A[]>): A[] | Promise<A[]> {
+    const events = this.#events;
+    return events === undefined ? fire() : this.#repeat(events, fire).finally(() => events.release());
+  }
+
+  async #repeat<A>(events: OldEvents, fire: () => A[] | Promise<A[]>): Promise<A[]> {
+    const outcomes = await fire();
+    while (this.exist()) {
+      for (const stream of this.#streams) await events.load(stream, undefined, () => undefined);
+      this.#streams.clear();
+      outcomes.push(...(await fire()));
+    }
+    return outcomes;
+  }
 }

@@ -1,25 +1,28 @@
-import { findIdentity } from '../../codecs/schema-history/schema-history.js';
+import { rootIdentityOf } from '../../codecs/schema-history/resolved-definition.js';
+import { findIdentity, hasName } from '../../codecs/schema-history/schema-history.js';
 import { roleOf } from '../../codecs/schema/table-roles.js';
-import type { BatchToUndo } from '../../log/history/archive.js';
+import { invertChange } from '../../engine/tables/diff.js';
 import type { AnyBatch } from '../../log/batch.js';
-import { omittedFrom } from '../../log/format/event-coder.js';
 import { batchForCaller } from '../../log/batches/defensive-copies.js';
+import { omittedFrom } from '../../log/format/event-coder.js';
+import type { BatchToUndo } from '../../log/history/archive.js';
 import { compactedError, inFutureError } from '../../log/position.js';
+import { upgradedTables } from '../../log/system-catalog/upgrade-facts.js';
+import { upgradeStatus } from '../../log/system-catalog/upgrade-progress.js';
+import { runStepsNow } from '../../platform/async/steps.js';
 import { MemoirError, releaseTooOld, show } from '../../platform/errors.js';
 import { SYNC } from '../../platform/scheduling/pacer.js';
-import { runStepsNow } from '../../platform/async/steps.js';
-import { invertChange } from '../../engine/tables/diff.js';
+import { PublicTransaction, type OpenTransaction } from '../../txn/transaction.js';
+import type { EncodingParts } from '../encoding/encoding-feature.js';
 import type { EventParts } from '../events/events-feature.js';
+import { truncatedStream } from '../events/stream-state/stream-writes.js';
 import type { ExpiryParts } from '../expiry/expiry-feature.js';
-import type { ReferenceParts } from '../references/references-feature.js';
 import { changesOfBody } from '../merge/expired-changes.js';
 import { relatedTables } from '../merge/expired-rows.js';
-import { truncatedStream } from '../events/stream-state/stream-writes.js';
-import { PublicTransaction, type OpenTransaction } from '../../txn/transaction.js';
 import { mergeChanges } from '../merge/merge-changes.js';
-import { refuseChangedRows } from './changed-rows.js';
-import { refuseCrossedUpgrade } from './crossed-upgrades.js';
+import type { ReferenceParts } from '../references/references-feature.js';
 import { isFiring, withoutFiring } from '../timers/fire-timer.js';
+import { refuseChangedRows } from './changed-rows.js';
 
 export type UndoParts = EventParts & ReferenceParts & ExpiryParts;
 
@@ -116,4 +119,43 @@ function eventsError({ offset, events }: AnyBatch): MemoirError {
   const summary = `batch ${offset} emitted ${emitted}, and events cannot be taken back`;
   const message = `${summary}: pass \`compensate\`, a function of tx and the batch, which can emit others`;
   return new MemoirError('OptionInvalid', message, { summary, path: 'compensate', offset, event: type });
+}
+
+/**
+ * An undo restores rows, but would not update the data that an upgrade has derived from them.
+ *
+ * @throws `Conflict` if an upgrade has written a batch, or has later read a table that the batch changed
+ */
+function refuseCrossedUpgrade(
+  { settings }: EncodingParts,
+  tx: OpenTransaction,
+  { offset, changes, meta }: AnyBatch,
+): void {
+  refuseUpgradeBatch(tx, offset, meta['upgrade']);
+  for (const { upgrade, table, offset: upgradedAt } of upgradedTables(tx.storedSequences)) {
+    if (upgradedAt <= offset) continue;
+    const record = settings.releases?.of();
+    const identities = record?.history.tables.filter((one) => hasName(one, table)) ?? [];
+    const isRead = (name: string): boolean =>
+      name === table || identities.some((one) => one === rootIdentityOf(name, 'tables', record!));
+    // Assume a conflict if the table was dropped, since a decoded batch omits its changes to dropped tables.
+    const isHidden = identities.some(({ dropped }) => dropped !== undefined);
+    if (!isHidden && !changes.some((change) => isRead(change.table))) continue;
+    const message =
+      `batch ${offset} cannot be undone, because the upgrade ${upgrade} has read ${table} since, in batch ` +
+      `${upgradedAt}: write the rows that you want back in a transaction`;
+    throw new MemoirError('Conflict', message, { reason: 'UpgradeCrossed', offset, table });
+  }
+}
+
+/**
+ * Refuses to undo an upgrade's batch, since the upgrade would still count as done. Ignores a `meta.upgrade` that names
+ * no recorded upgrade, because applications can use that property too.
+ */
+function refuseUpgradeBatch(tx: OpenTransaction, offset: number, upgrade: unknown): void {
+  if (typeof upgrade !== 'string' || upgradeStatus(tx.storedSequences, upgrade) === undefined) return;
+  const message =
+    `batch ${offset} cannot be undone, because the upgrade ${upgrade} wrote it, and would not run again: ` +
+    'write the rows that you want back in a transaction';
+  throw new MemoirError('Conflict', message, { reason: 'UpgradeCrossed', offset });
 }

@@ -1,20 +1,25 @@
+import { roleOf, type RoleSource, type TableRole } from '../../codecs/schema/table-roles.js';
 import { isPlainObject } from '../../codecs/values/plain-data.js';
-import type { BatchToUndo } from '../../log/history/archive.js';
-import type { AnyBatch, Meta } from '../../log/batch.js';
-import { checkStep } from '../../txn/body-result.js';
+import { equalRows } from '../../codecs/values/unknown-fields.js';
+import type { StoreWriter } from '../../core/store-writer.js';
+import { invertChange } from '../../engine/tables/diff.js';
+import { type AnyBatch, type Meta, tupleOf } from '../../log/batch.js';
 import { batchForCaller } from '../../log/batches/defensive-copies.js';
+import type { BatchToUndo } from '../../log/history/archive.js';
 import { lineageChangedError, offsetOf, type Position } from '../../log/position.js';
+import { rowId } from '../../log/streams/net-changes.js';
+import { runStepsNow, type Steps } from '../../platform/async/steps.js';
+import { getOrInsert } from '../../platform/collections/maps.js';
 import { checkOptions, MemoirError } from '../../platform/errors.js';
 import { SYNC, type Pacer } from '../../platform/scheduling/pacer.js';
-import { runStepsNow, type Steps } from '../../platform/async/steps.js';
-import { invertChange } from '../../engine/tables/diff.js';
-import type { StoreWriter } from '../../core/store-writer.js';
+import { checkStep } from '../../txn/body-result.js';
 import { lastErasure } from '../../txn/metadata/erases.js';
 import type { AnyTransactOptions } from '../../txn/transaction-runner.js';
 import type { AnyResolve } from '../merge/conflicts.js';
+import type { TheirChange } from '../merge/merge-changes.js';
+import { mergeFields } from '../merge/merge-fields.js';
 import { checkTypes, commitMerge, previewMerge, type Merge } from '../merge/run-merge.js';
 import { SlicedRead } from '../past-states/sliced-read.js';
-import { joinChanges } from './join-changes.js';
 import { refuseChangedRows } from './changed-rows.js';
 import { checkRange, isRange, readRange } from './undo-range.js';
 import { ChosenBatch, readBatch, undoableBatch, type Compensate, type UndoParts } from './undo-transaction.js';
@@ -166,4 +171,25 @@ function undoAsMerge(parts: UndoParts, target: Target, options: AnyUndoOptions):
 function erasedError(offset: number): MemoirError {
   const message = `values were erased from the log while batch ${offset} was read: undo it again`;
   return new MemoirError('Conflict', message, { offset });
+}
+
+/**
+ * Combines the changes of each row, so that it has at most one conflict. Two changes stay separate if someone else
+ * changed the same fields between them: undoing the net change would silently revert that work.
+ */
+function joinChanges(parts: RoleSource, changes: readonly TheirChange[]): readonly TheirChange[] {
+  const byRow = new Map<string, TheirChange[]>();
+  for (const change of changes) {
+    const ofRow = getOrInsert(byRow, rowId(change.table, tupleOf(change.key)), () => []);
+    const last = ofRow.pop();
+    ofRow.push(...(last === undefined ? [change] : join(last, change, roleOf(parts, change.table))));
+  }
+  return [...byRow.values()].flat();
+}
+
+function join(first: TheirChange, next: TheirChange, role: TableRole): readonly TheirChange[] {
+  if (equalRows(first.after, next.before)) return [{ ...first, after: next.after }];
+  if (role.merge === 'rows' || !first.after || !next.before || !next.after) return [first, next];
+  const { merged, fields } = mergeFields(next.before, first.after, next.after);
+  return fields.length === 0 ? [{ ...first, after: merged }] : [first, next];
 }

@@ -6,6 +6,7 @@
 // determines the rows.
 
 import type { Row } from '../../../codecs/definitions/index-definition.js';
+import { equalPlain } from '../../../codecs/values/equality.js';
 import { guardRow } from '../../../codecs/values/row-guards.js';
 import type { Discontinuity } from '../../../log/history/archive.js';
 import { rowId } from '../../../log/streams/net-changes.js';
@@ -13,8 +14,7 @@ import type { Steps } from '../../../platform/async/steps.js';
 import type { Pacer } from '../../../platform/scheduling/pacer.js';
 import { TableShape } from '../../../projections/past/table-shape.js';
 import { isUnreadable, type StateSourceParts } from '../state-sources.js';
-import { generationsUpTo, type Generation } from './generations.js';
-import { afterReading, consistentWith, EMPTY, union, type Possible } from './possible-tables.js';
+import { type Generation, generationsUpTo, type RowValues } from './generations.js';
 
 /** A table that a replay has brought to an offset across obstacles. */
 export interface ReplayedTable {
@@ -26,6 +26,17 @@ export interface ReplayedTable {
 
 /** Returns the rows of the table at an offset, if a replay without obstacles reaches them. */
 type Replay = (offset: number) => Steps<Iterable<Row> | undefined>;
+
+/** A table's rows by `rowId`. */
+type Rows = ReadonlyMap<string, Row>;
+
+/** The different contents that a table may have had; undefined if it may have had any. */
+type Possible = readonly Rows[] | undefined;
+
+/** Each possibility is a map of all rows, so their number is limited. */
+const POSSIBLE_MAX = 8;
+
+const EMPTY: Possible = [new Map()];
 
 export class RecordedRows {
   readonly #parts: StateSourceParts;
@@ -147,4 +158,47 @@ export class RecordedRows {
 function recoveredBefore({ from, shape }: Generation, release: TableShape): Possible {
   const hasIgnoredAll = shape?.isFirst === true && !release.couldRead(shape);
   return from === 1 || hasIgnoredAll ? EMPTY : undefined;
+}
+
+/** Keeps the tables that have the given rows. If none has, they were not all that is possible. */
+function* consistentWith(tables: Possible, rows: RowValues, pacer: Pacer): Steps<Possible> {
+  const kept: Rows[] = [];
+  for (const table of tables ?? []) if (yield* hasRows(table, rows, pacer)) kept.push(table);
+  return kept.length === 0 ? undefined : kept;
+}
+
+/** The tables after a release with this shape has read some rows into each. */
+function* afterReading(tables: Possible, rows: Rows | RowValues, shape: TableShape, pacer: Pacer): Steps<Possible> {
+  if (tables === undefined || rows.size === 0) return tables;
+  const narrow = shape.rowNarrower();
+  const copies = tables.map((table) => new Map(table));
+  for (const [id, stored] of rows) {
+    const row = stored && narrow(stored);
+    for (const copy of copies) {
+      if (row === undefined) copy.delete(id);
+      else copy.set(id, row);
+    }
+    if (pacer.isDue()) yield pacer.pause();
+  }
+  return yield* union([], copies, pacer);
+}
+
+function* union(some: Possible, others: Possible, pacer: Pacer): Steps<Possible> {
+  if (some === undefined || others === undefined) return undefined;
+  const all = [...some];
+  for (const table of others) if (!(yield* includes(all, table, pacer))) all.push(table);
+  return all.length > POSSIBLE_MAX ? undefined : all;
+}
+
+function* includes(tables: readonly Rows[], wanted: Rows, pacer: Pacer): Steps<boolean> {
+  for (const table of tables) if (table.size === wanted.size && (yield* hasRows(table, wanted, pacer))) return true;
+  return false;
+}
+
+function* hasRows(table: Rows, rows: Rows | RowValues, pacer: Pacer): Steps<boolean> {
+  for (const [id, row] of rows) {
+    if (!equalPlain(table.get(id), row)) return false;
+    if (pacer.isDue()) yield pacer.pause();
+  }
+  return true;
 }
