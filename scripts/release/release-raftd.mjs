@@ -1,4 +1,4 @@
-// Builds the package `memoir-raftd`, in the layout that src/fsm/raft/find-raftd.ts reads.
+// Builds the package `memoir-raftd`, in the layout that src/fsm/raft/raftd-process.ts reads.
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

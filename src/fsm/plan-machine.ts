@@ -1,35 +1,36 @@
-import { CallRecorder } from '../features/commands/call-recorder.js';
-import type { AnyCommand } from '../features/commands/command-types.js';
 import {
+  type Abort,
   checkOptionNames,
   CURRENT_RULES,
+  type EventSchemas,
   guardNodeRandomness,
   json,
   MemoirError,
-  outsideSharedGuard,
-  show,
-  type Abort,
-  type EventSchemas,
   type OutcomeRules,
+  outsideSharedGuard,
+  refuseUnknownOptions,
+  show,
   type Tables,
 } from '../core/facade.js';
+import { CallRecorder } from '../features/commands/call-recorder.js';
+import type { AnyCommand } from '../features/commands/command-types.js';
 import {
   DROP_UNDEFINED,
   MACHINE,
-  refuseDropAll,
-  STORE_OPTIONS,
-  WriteSets,
   type MachineSettings,
   type MachineSetup,
+  type PreviousOptions,
+  refuseDropAll,
   type Store,
+  STORE_OPTIONS,
   type StoreOptions,
+  WriteSets,
 } from '../store/facade.js';
 import { CommandGuard } from './command-guard.js';
 import { DefinitionGate } from './definition-gate.js';
-import type { AnyFsmOptions } from './fsm-options.js';
 import { EntryApplier, type EntryApplierParts } from './entry-applier.js';
+import type { AnyFsmOptions } from './fsm-options.js';
 import { OUTBOX, outboxCommand } from './outbox-command.js';
-import { checkPreviousOptions } from './previous-options.js';
 import { ReplicatedFsm } from './replicated-fsm.js';
 import { RETRY_TIMER, retryTimerCommand } from './retry-timer-command.js';
 import { SETUP_COMMANDS, setupCommands } from './setup.js';
@@ -216,4 +217,21 @@ function checkOptions(options: AnyFsmOptions, isHosted: boolean): void {
   const builtIn = isHosted ? [...SETUP_COMMANDS, OUTBOX, WRITE_SET, RETRY_TIMER] : SETUP_COMMANDS;
   const reserved = builtIn.find((name) => Object.hasOwn(commands, name));
   if (reserved !== undefined) throw invalid(`every state machine has a command ${reserved}: choose another name`);
+}
+
+/** Checks the option `previous` of a machine. @throws `DefinitionInvalid` */
+function checkPreviousOptions(previous: unknown = {}): PreviousOptions {
+  if (typeof previous !== 'object' || previous === null)
+    throw invalidOption('previous', 'an object such as { updateCopy, freezeRows }', previous);
+  refuseUnknownOptions('previous.', previous, ['updateCopy', 'freezeRows']);
+  const { updateCopy, freezeRows } = previous as PreviousOptions;
+  if (![undefined, 'deep', 'shallow'].includes(updateCopy))
+    throw invalidOption('previous.updateCopy', "'deep' or 'shallow'", updateCopy);
+  if (![undefined, true, false].includes(freezeRows))
+    throw invalidOption('previous.freezeRows', 'true or false', freezeRows);
+  return { updateCopy, freezeRows };
+}
+
+function invalidOption(path: string, wanted: string, got: unknown): MemoirError {
+  return new MemoirError('DefinitionInvalid', `${path} must be ${wanted}, got ${show(got)}`, { path });
 }

@@ -1,11 +1,13 @@
 import { execFile, spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
-import { dirname } from 'node:path';
+import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
 
-import { MemoirError, messageOf, show } from '../../core/facade.js';
-import { findRaftd } from './find-raftd.js';
+import { MemoirError, messageOf, parseJson, show } from '../../core/facade.js';
 
 /** What raftd prints without arguments. raftd/main.go has the same text. */
 const PROTOCOL = 'memoir-raftd 1';
@@ -21,6 +23,9 @@ export interface RaftdProcess {
   /** Why the process has ended itself, if it has said so. Call it after `ended`. */
   readonly reason: () => string | undefined;
 }
+
+/** The SHA-256 of each prebuilt raftd, by system. scripts/release/release.mjs adds this file to memoir's package. */
+const HASHES = 'dist/raftd-hashes.json';
 
 /** Starts raftd, which waits for its options on stdin. */
 export async function spawnRaftd(binary: string | undefined, onLog: (line: string) => void): Promise<RaftdProcess> {
@@ -58,4 +63,42 @@ async function checkedBinary(given: string | undefined): Promise<string> {
 
 function packageRoot(): string {
   return dirname(createRequire(import.meta.url).resolve('memoir/package.json'));
+}
+
+/**
+ * Returns the path of a local build of raftd, or else of the one in the package `memoir-raftd`. Anyone can publish a
+ * package of that name, so this loads no code from it, and accepts only the file that was released with this memoir.
+ *
+ * @param root the folder of memoir's package
+ * @throws an error that says why there is no such file
+ */
+export async function findRaftd(root: string, platform: string, arch: string): Promise<string> {
+  const name = platform === 'win32' ? 'raftd.exe' : 'raftd';
+  const built = join(root, 'raftd', 'bin', name);
+  if (existsSync(built)) return built;
+
+  const system = `${platform}-${arch}`;
+  const expected = await releasedHash(root, system);
+  const prebuilt = join(prebuiltPackage(root), system, name);
+  const bytes = await readFile(prebuilt);
+  if (createHash('sha256').update(bytes).digest('hex') !== expected)
+    throw new Error(`${prebuilt} was not released with this memoir: its SHA-256 differs`);
+  return prebuilt;
+}
+
+async function releasedHash(root: string, system: string): Promise<string> {
+  const path = join(root, HASHES);
+  if (!existsSync(path)) throw new Error('this memoir is not from "npm run release", so it accepts no prebuilt raftd');
+  const hashes = parseJson(await readFile(path, 'utf8')) as Record<string, string>;
+  const hash = hashes[system];
+  if (hash === undefined) throw new Error(`releases have no prebuilt raftd for ${system}`);
+  return hash;
+}
+
+function prebuiltPackage(root: string): string {
+  try {
+    return dirname(createRequire(join(root, 'package.json')).resolve('memoir-raftd/package.json'));
+  } catch (cause) {
+    throw new Error('it is neither built nor installed', { cause });
+  }
 }

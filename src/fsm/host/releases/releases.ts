@@ -1,12 +1,15 @@
 import { json, MemoirError, sha256, show, toHex, type ByteCodec } from '../../../core/facade.js';
+import type { CommandRecordingOptions } from '../../../features/commands/command-types.js';
+import { hashOf } from '../../../features/commands/plain-hash.js';
 import { refuseRecordedSecrets } from '../../../features/commands/recorded-secrets.js';
 import {
+  type ActiveRelease,
   differences,
+  type Digests,
   hasOldRules,
   oldRules,
+  RECORD_DIGEST,
   withOldRules,
-  type ActiveRelease,
-  type Digests,
 } from '../../../store/facade.js';
 import { buildFsm } from '../../create-fsm.js';
 import type { AnyFsmOptions } from '../../fsm-options.js';
@@ -16,7 +19,6 @@ import { toJson } from '../envelope.js';
 import type { GivenRelease } from '../node-internals.js';
 import { subscriptionDigests, subscriptionTables } from '../subscriptions/position-rows.js';
 import { checksumDigest, validateChecksum } from './checksums.js';
-import { recordDigests } from './record-digests.js';
 
 /** A release whose definitions have been validated. */
 export interface NodeRelease extends GivenRelease {
@@ -32,6 +34,10 @@ export interface NodeRelease extends GivenRelease {
 }
 
 const NUMBER_MAX = 2 ** 32 - 1;
+
+interface Declaration {
+  readonly fields: object;
+}
 
 /** The releases that a program has given to its node. */
 export class Releases {
@@ -191,4 +197,33 @@ function upgradeNeeded(number: number, source: string): MemoirError {
 
 function differs(message: string, reasons: readonly string[]): MemoirError {
   return new MemoirError('SchemaIncompatible', message, { reason: 'ReleaseDiffers', reasons });
+}
+
+/**
+ * All nodes must store the same records, so the options that shape them are among the digests of a release. A release
+ * that does not record has none of these digests.
+ *
+ * @param options must have been validated
+ */
+function recordDigests({ record = false, commands }: AnyFsmOptions): Digests {
+  if (record === false) return {};
+  const { user = [], personal, bytesMax } = record === true ? {} : record;
+  const digests: Record<string, number> = {
+    [RECORD_DIGEST]: optionDigest([user, describePersonal(personal), bytesMax]),
+  };
+  for (const [name, { options }] of Object.entries(commands)) {
+    const { omit, personal: declared } = options as CommandRecordingOptions<unknown>;
+    if (omit !== undefined || declared !== undefined)
+      digests[`recording.${name}`] = optionDigest([omit, describePersonal(declared)]);
+  }
+  return digests;
+}
+
+/** Lists the names of the fields, because `hashOf` ignores one whose replacement is undefined. */
+function describePersonal(personal: Declaration | readonly Declaration[] | undefined): unknown {
+  return personal && [personal].flat().map((declaration) => [declaration, Object.keys(declaration.fields)]);
+}
+
+function optionDigest(description: unknown): number {
+  return (hashOf(description) >>> 0) + 1;
 }

@@ -1,6 +1,6 @@
 import { concatWith, defer, EMPTY, ignoreElements } from 'rxjs';
 
-import { INSPECT, MemoirError, warnOnce, type Position, type Tables } from '../../../core/facade.js';
+import { INSPECT, MemoirError, type Position, type Relay, RELAY, type Tables, warnOnce } from '../../../core/facade.js';
 import {
   COMPACT,
   HISTOGRAMS,
@@ -14,10 +14,9 @@ import {
 } from '../../../store/facade.js';
 import { METHODS } from '../../read-only-store.js';
 import type { WaitOptions } from '../../types.js';
-import { ResumingConsumer } from './consumer.js';
 import { ResumingFollower } from './follower.js';
 import { resumingChanges, resumingLive, type OnError } from './observables.js';
-import { isInterrupted, type StoreSwitch } from './store-switch.js';
+import { type Generation, isInterrupted, type StoreSwitch } from './store-switch.js';
 
 const GETTERS = ['lineage', 'head', 'lastErasure', 'floor', 'retainedFrom'];
 
@@ -125,4 +124,68 @@ function resumingHistograms(stores: StoreSwitch): Histograms {
       histograms[name]?.listeners.add((seconds) => all[name].listeners.forEach((record) => record(seconds)));
   });
   return all;
+}
+
+/** Implements `consume` across store replacements. It drains a closed store before it switches to the current one. */
+class ResumingConsumer {
+  closed = false;
+  readonly #stores: StoreSwitch;
+  readonly #onError: OnError;
+  readonly #handler: (item: unknown) => unknown;
+  readonly #options: () => object;
+  #relay: Relay = {};
+  #consumer: { close(): void } | undefined;
+  #stopWaiting: (() => void) | undefined;
+
+  constructor(stores: StoreSwitch, onError: OnError, handler: (item: unknown) => unknown, options: () => object) {
+    this.#stores = stores;
+    this.#onError = onError;
+    // The handler can close the consumer while history is replayed, before `consume` has returned.
+    this.#handler = typeof handler === 'function' ? (item) => (this.closed ? undefined : handler(item)) : handler;
+    this.#options = options;
+    if (stores.isBetween) this.#continue(undefined);
+    else this.#run(stores.current);
+  }
+
+  close(): void {
+    this.closed = true;
+    this.#stopWaiting?.();
+    this.#consumer?.close();
+  }
+
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
+  #run(generation: Generation): void {
+    const onEnd = (error: unknown): void => {
+      if (this.closed) return;
+      if (isInterrupted(generation, error)) this.#continue(error);
+      else this.#end(error);
+    };
+    this.#relay = { ...this.#relay, onEnd };
+    this.#consumer = generation.store.consume(this.#handler, { ...this.#options(), [RELAY]: this.#relay } as never);
+    if (this.closed) this.#consumer.close();
+  }
+
+  /**
+   * Resumes the consumer on the store that replaces the node's previous one.
+   *
+   * @param interruption the error to report if there is no new store, and the node has no failure of its own
+   */
+  #continue(interruption: unknown): void {
+    this.#stopWaiting = this.#stores.whenSettled((generation) => {
+      if (generation.retired.aborted) return this.#end(this.#stores.failure ?? interruption);
+      try {
+        this.#run(generation);
+      } catch (error) {
+        this.#end(error);
+      }
+    });
+  }
+
+  #end(error: unknown): void {
+    this.close();
+    if (error !== undefined) this.#onError(error);
+  }
 }

@@ -4,7 +4,7 @@ import { dirname, join, relative } from 'node:path';
 
 import { expect, it } from 'vitest';
 
-import { findRaftd } from '../../../../src/fsm/raft/find-raftd.js';
+import { findRaftd } from '../../../../src/fsm/raft/raftd-process.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
 
 const sha256 = (text: string) => createHash('sha256').update(text).digest('hex');
