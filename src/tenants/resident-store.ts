@@ -1,15 +1,17 @@
+import { measureRows } from '../engine/tables/row-size.js';
 import { oldestOrphanAt } from '../features/effects/missing-effects.js';
-import { openStore, WRITE_OPTIONS } from '../store/open-store.js';
-import type { WriterElection } from '../store/sharing/writer-election.js';
-import { STORE_PARTS } from '../store/store-reader.js';
-import type { WritableStoreParts } from '../store/writable-store.js';
-import type { SharedStore } from '../store/types/shared-store.js';
+import { memoryStats, totalBytes } from '../features/memory-budget/memory-estimate.js';
 import { MemoirError } from '../platform/errors.js';
 import { platform } from '../platform/platform.js';
 import { STUCK_MS as REPORTED_AFTER_MS } from '../platform/scheduling/hang-watch.js';
+import type { FullParts } from '../store/full-parts.js';
+import { openStore, WRITE_OPTIONS } from '../store/open-store.js';
+import type { WriterElection } from '../store/sharing/writer-election.js';
+import { STORE_PARTS } from '../store/store-reader.js';
+import type { SharedStore } from '../store/types/shared-store.js';
+import type { WritableStoreParts } from '../store/writable-store.js';
 import type { Claim } from './catalog.js';
 import type { HostedStore } from './hosting.js';
-import { estimateMemory } from './memory-estimate.js';
 import type { StoresSettings } from './stores-settings.js';
 
 /** A store wakes up this long before its work is due, in ms. It is at least the time between two polls. */
@@ -24,6 +26,9 @@ const ORPHAN_SLEEP_MS_MAX = 3_600_000;
 const STUCK_MS = 3000;
 
 type Internals = Pick<WritableStoreParts, 'parts' | 'effects'> & { readonly election?: WriterElection };
+
+/** The memory of a store without tables, in bytes. */
+const STORE_BYTES = 110_000;
 
 /** The latest wake-up time to set. A script may lack the application's definitions, so it never postpones one. */
 export function latestWakeAt({ wakeAtBefore }: Claim, { wake }: StoresSettings): number {
@@ -231,4 +236,10 @@ export class ResidentStore {
     if (this.#overdue?.head !== log.head) this.#overdue = { head: log.head, since: platform.elapsed() };
     return platform.elapsed() - this.#overdue.since > STUCK_MS;
   }
+}
+
+/** The memory of an open store, in bytes. Only the first call reads its rows. Call between transactions. */
+function estimateMemory(parts: FullParts): number {
+  for (const { rowSize, rows } of parts.engine.tables.values()) measureRows(rowSize, rows.entries());
+  return STORE_BYTES + totalBytes(memoryStats(parts));
 }

@@ -8,10 +8,10 @@ import type { FrozenLog } from '../file/backup/copy-contents.js';
 import { toMemoirError } from '../file/files/file-errors.js';
 import { chainsOf, hasBatches, type BackupState } from './backup-state.js';
 import { isMergeDue, mergeRecent } from './batch-ranges.js';
+import { DATA_PREFIX, sequenceOf } from './blobs.js';
 import { continuityOf, hasChanged, needsWholeCopy, type Continuity } from './continuity.js';
-import { collectGarbage, droppedKeys } from './garbage.js';
 import { unclaimedHead, type HeadAccess, type HeadSettings } from './head-access.js';
-import { readBackup, uploadAfter, type Commit } from './head.js';
+import { type Commit, keysOf, readBackup, uploadAfter } from './head.js';
 import { requestEach, type ObjectStore } from './object-store.js';
 import { readRestoreRecord } from './restore-record.js';
 import { dropBefore, heldOffset, renewSnapshot } from './retention.js';
@@ -269,4 +269,31 @@ function historyLossError({ url }: ObjectStore, lost: readonly LostBatches[]): M
     `${url} was not updated, and still has erased values: replacing it would lose ${lostText(lost)}. ` +
     'Back up to another prefix, or without --keep-history';
   return new MemoirError('OffsetCompacted', message);
+}
+
+/** The keys that a commit has dropped. */
+function droppedKeys(before: Commit, after: Commit): readonly string[] {
+  if (before.catalog === after.catalog) return [];
+  const named = keysOf(after);
+  return [...keysOf(before)].filter((key) => !named.has(key));
+}
+
+/**
+ * Deletes the objects that a commit does not reference. Returns the keys of the newest chain's missing objects.
+ *
+ * A commit references only the previous commit's objects, and new ones with its own sequence number. So if commit n
+ * omits an object numbered n or lower, all later commits do too. Garbage collection is thus safe from a stale commit.
+ */
+async function collectGarbage(store: ObjectStore, commit: Commit): Promise<readonly string[]> {
+  const present = new Set<string>();
+  for await (const key of store.list(DATA_PREFIX)) present.add(key);
+  await deleteUnnamed(store, commit, present);
+  const needed = keysOf({ ...commit, state: { ...commit.state, earlier: [] } });
+  return [...needed].filter((key) => !present.has(key));
+}
+
+async function deleteUnnamed(store: ObjectStore, commit: Commit, keys: ReadonlySet<string>): Promise<void> {
+  const named = keysOf(commit);
+  const garbage = [...keys].filter((key) => !named.has(key) && (sequenceOf(key) ?? Infinity) <= commit.sequence);
+  await requestEach(garbage, (key) => store.delete(key));
 }

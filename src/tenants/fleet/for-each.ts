@@ -1,12 +1,14 @@
+import { parseJson } from '../../codecs/values/parse-json.js';
+import { SerialQueue } from '../../platform/async/serial-queue.js';
+import { messageOf } from '../../platform/error-message.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
+import { platform } from '../../platform/platform.js';
 import type { Warn } from '../../platform/warnings.js';
 import type { Catalog } from '../catalog.js';
 import type { Hold, HostedStore } from '../hosting.js';
 import type { StoreCache } from '../store-cache.js';
 import { isStoreName } from '../store-names.js';
-import type { ForEachOptions, ForEachResult } from './fleet-types.js';
-import { warnOfFinishedJob, watchFailures } from './for-each-warnings.js';
-import { JobProgress } from './job-progress.js';
+import type { ForEachOptions, ForEachResult, JobRecords } from './fleet-types.js';
 
 const CONCURRENCY = 4;
 /** The time between two saves of the progress, in ms. */
@@ -141,4 +143,81 @@ function checkForEach(work: unknown, options: ForEachOptions): void {
   check('concurrency', 'a whole number above 0', (value) => Number.isInteger(value) && Number(value) > 0);
   check('onProgress', 'a function', (value) => typeof value === 'function');
   check('signal', 'an AbortSignal', (value) => value instanceof AbortSignal);
+}
+
+function warnOfFinishedJob(job: string, warn: Warn): void {
+  const message = (): string =>
+    `the job ${show(job)} has finished earlier, so forEach visits no store. Give new work a new name, or pass ` +
+    '`skipFinished: true` if it is the same work';
+  warn('JobFinished', { job }, message);
+}
+
+/** Returns an equal result, and warns if the caller has not read its failures by the next turn of the event loop. */
+function watchFailures(result: ForEachResult, job: string | undefined, warn: Warn): ForEachResult {
+  const { done, failures } = result;
+  const [first] = failures;
+  if (first === undefined) return result;
+  const message = (): string =>
+    `forEach has failed in ${failures.length} of ${done + failures.length} stores, first in ${show(first.name)}: ` +
+    `${messageOf(first.error)}. Read \`failures\` of its result as soon as it resolves`;
+  let isRead = false;
+  const check = async (): Promise<void> => {
+    await platform.pause();
+    if (!isRead) warn('FailuresIgnored', { ...(job !== undefined && { job }), cause: first.error }, message);
+  };
+  void check();
+  return {
+    done,
+    get failures() {
+      isRead = true;
+      return failures;
+    },
+  };
+}
+
+/** Which stores a job has yet to visit: those in `unfinished`, and those above `after`. */
+class JobProgress {
+  /** The last store that was taken from the list; null at its end. */
+  after: string | null = '';
+  /** Stores whose visit is under way, or has failed. */
+  unfinished = new Set<string>();
+  readonly #records: JobRecords;
+  readonly #job: string | undefined;
+  readonly #saves = new SerialQueue();
+  #saved: string | undefined;
+
+  /** Without a job, nothing is loaded or saved. */
+  constructor(records: JobRecords, job: string | undefined) {
+    this.#records = records;
+    this.#job = job;
+  }
+
+  get isFinished(): boolean {
+    return this.after === null && this.unfinished.size === 0;
+  }
+
+  /** @throws (rejects) `Damaged` */
+  async load(): Promise<void> {
+    if (this.#job !== undefined) this.#saved = await this.#records.load(this.#job);
+    if (this.#saved === undefined) return;
+    try {
+      const { after, unfinished } = parseJson(this.#saved) as { after: unknown; unfinished: unknown[] };
+      if ((after !== null && typeof after !== 'string') || !unfinished.every(isStoreName))
+        throw new TypeError('no names');
+      this.after = after;
+      this.unfinished = new Set(unfinished);
+    } catch (cause) {
+      const message = `the progress of the job ${show(this.#job)} is damaged: begin again under another name`;
+      throw new MemoirError('Damaged', message, { cause });
+    }
+  }
+
+  save(): Promise<void> {
+    return this.#saves.run(async () => {
+      if (this.#job === undefined) return;
+      const text = JSON.stringify({ after: this.after, unfinished: [...this.unfinished] });
+      if (text !== this.#saved) await this.#records.save(this.#job, text);
+      this.#saved = text;
+    });
+  }
 }

@@ -13,20 +13,21 @@
 
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+
+import { SerialQueue } from '../../platform/async/serial-queue.js';
+import { getOrInsert } from '../../platform/collections/maps.js';
+import { MemoirError, show } from '../../platform/errors.js';
+import { FILE_MODE, FOLDER_MODE } from '../../platform/runtime/private-modes.js';
+import { readIfExists, writeAtomically } from '../../storage/file/files/atomic-write.js';
 import { toMemoirError } from '../../storage/file/files/file-errors.js';
 import { segmentsIn } from '../../storage/file/files/file-names.js';
 import { listIfExists, type Disk } from '../../storage/file/host/disk.js';
 import { nodeHost } from '../../storage/file/host/node-host.js';
-import { FILE_MODE, FOLDER_MODE } from '../../platform/runtime/private-modes.js';
 import { acquireWriterLock, type WriterLock } from '../../storage/file/lock/writer-lock.js';
-import { MemoirError, show } from '../../platform/errors.js';
-import { getOrInsert } from '../../platform/collections/maps.js';
-import { SerialQueue } from '../../platform/async/serial-queue.js';
 import type { Catalog, Claim, PollRequest, PollResult, ReleaseRecords } from '../catalog.js';
 import type { JobRecords } from '../fleet/fleet-types.js';
 import { beingDeletedError, beingReplacedError, deletedError } from '../store-names.js';
 import { FolderCopies } from './folder-copies.js';
-import { folderJobs } from './folder-jobs.js';
 import { toFileName } from './folder-names.js';
 import { isFolder, listStores, namesIn, statIfExists, type RootFolder } from './folder-reader.js';
 import { folderReleases } from './folder-releases.js';
@@ -265,4 +266,26 @@ export class FolderCatalog implements Catalog {
   #pathOf(part: string, name = ''): string {
     return join(this.#options.root, part, toFileName(name));
   }
+}
+
+/** Keeps the progress of each job in a file. */
+function folderJobs(dir: string, disk: Disk): JobRecords {
+  return {
+    async load(job) {
+      try {
+        const bytes = await readIfExists(disk, join(dir, toFileName(job)));
+        return bytes && new TextDecoder().decode(bytes);
+      } catch (error) {
+        throw toMemoirError(error, `cannot read the progress of a job in ${dir}`);
+      }
+    },
+    async save(job, text) {
+      try {
+        await disk.makeDir(dir);
+        await writeAtomically(disk, dir, toFileName(job), [Buffer.from(text)]);
+      } catch (error) {
+        throw toMemoirError(error, `cannot save the progress of a job in ${dir}`);
+      }
+    },
+  };
 }

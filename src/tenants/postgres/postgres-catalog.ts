@@ -1,14 +1,13 @@
 import { parseJson } from '../../codecs/values/parse-json.js';
 import type { LogPlan } from '../../log/byte-log.js';
-import type { Row } from '../../storage/postgres/postgres-client.js';
 import { platform } from '../../platform/platform.js';
+import type { Row } from '../../storage/postgres/postgres-client.js';
+import { SYNC_COMMIT } from '../../storage/postgres/postgres-tables.js';
 import type { Catalog, Claim, Elsewhere, Forwarding, PollRequest, PollResult, ReleaseRecords } from '../catalog.js';
 import type { JobRecords, StoreCopies } from '../fleet/fleet-types.js';
 import { WAKE_AHEAD_MS } from '../resident-store.js';
 import { beingDeletedError, beingReplacedError, deletedError } from '../store-names.js';
 import { catalogStatements, leftPrefix } from './catalog-statements.js';
-import { postgresJobs } from './postgres-jobs.js';
-import { postgresReleases } from './postgres-releases.js';
 import { ProcessLease, type LeaseParts } from './process-lease.js';
 import { postgresCopies } from './store-copies.js';
 
@@ -238,4 +237,37 @@ export class PostgresCatalog implements Catalog {
 
 function storedTime(time: number): number | null {
   return time > Number.MAX_SAFE_INTEGER ? null : Math.max(0, Math.floor(time));
+}
+
+/** Keeps the progress of each job as a value of a log that has no blocks. */
+function postgresJobs({ client, tables, fleet }: LeaseParts): JobRecords {
+  const log = `${fleet}/jobs`;
+  const select = `select convert_from(value, 'UTF8') from ${tables.values} where log = $1 and name = $2`;
+  const upsert = `insert into ${tables.values} (log, name, value) select $1, $2, $3 where ${SYNC_COMMIT}
+    on conflict (log, name) do update set value = excluded.value`;
+  return {
+    load: async (job) => (await client.query(select, [log, job]))[0]?.[0] ?? undefined,
+    async save(job, text) {
+      await client.query(upsert, [log, job, Buffer.from(text)]);
+    },
+  };
+}
+
+/** Keeps each record as a value of a log that has no blocks. */
+function postgresReleases({ client, tables, fleet }: LeaseParts): ReleaseRecords {
+  const log = `${fleet}/releases`;
+  // Compare by length and text: PostgreSQL could apply a numeric cast to other logs' names, which are not numbers.
+  const select = `select name, convert_from(value, 'UTF8') from ${tables.values}
+    where log = $1 and (length(name), name) >= (length($2::text), $2::text)`;
+  const insert = `insert into ${tables.values} (log, name, value) select $1, $2, $3 where ${SYNC_COMMIT}
+    on conflict do nothing`;
+  return {
+    async load(from) {
+      const rows = await client.query(select, [log, String(from)]);
+      return new Map(rows.map(([name, text]) => [Number(name), text!]));
+    },
+    async add(number, text) {
+      await client.query(insert, [log, String(number), Buffer.from(text)]);
+    },
+  };
 }

@@ -1,14 +1,23 @@
+import { SYNC_BYTES } from '../../../codecs/bytes/avro-container.js';
 import { equalBytes } from '../../../codecs/bytes/byte-arrays.js';
-import { findFrame, NO_DIGEST, previousOf, type Frame } from '../../../log/format/frame.js';
+import { ValueError } from '../../../codecs/bytes/value-error.js';
+import { findFrame, type Frame, NO_DIGEST, previousOf, readFrame } from '../../../log/format/frame.js';
 import { entryAt } from '../../../log/format/stored-entries.js';
 import { sealed } from '../erasure/sealed-schema.js';
-import { recoverTornWrite } from '../recovery/torn-write.js';
+import { checkAccess } from '../files/file-errors.js';
+import type { Disk } from '../host/disk.js';
+import { entriesStart, recoverTornWrite } from '../recovery/torn-write.js';
 import type { EntryRef } from '../segments/hash-chain.js';
-import { encodeSegmentHeader, SALTED_FORMAT, SEGMENT_FORMAT } from '../segments/segment-header.js';
+import {
+  encodeSegmentHeader,
+  SALTED_FORMAT,
+  SEGMENT_FORMAT,
+  type SegmentHeader,
+  type SegmentHeaderFields,
+} from '../segments/segment-header.js';
 import type { Segment } from '../segments/segment.js';
 import type { FileReport } from './file-report.js';
 import { misfitError, rebuildSegment, refusalOf, type Rebuild, type Remains } from './rebuild-segment.js';
-import { intactFrames, originalHeader, readDamagedFile } from './salvage.js';
 
 export interface FoundSegment extends FileReport {
   /** The blocks before its fault; undefined if its header is damaged. */
@@ -20,6 +29,8 @@ interface Restore extends Rebuild {
   readonly lineage: string;
   readonly erasure: number;
 }
+
+const PAGE_BYTES = 4096;
 
 /**
  * Compares all segments with the backup, and stages new ones for those that are damaged or followed by a gap.
@@ -99,4 +110,53 @@ function hasEntriesAfter(
 ): boolean {
   if (findFrame(bytes, frames.get(last)?.end ?? intact?.size ?? 0, last) === undefined) return false;
   return intact === undefined || recoverTornWrite(bytes.subarray(intact.size), intact, host.digest) === undefined;
+}
+
+/** @param skipsBadPages true to return zeros for the pages that the disk cannot read */
+async function readDamagedFile(disk: Disk, path: string, skipsBadPages: boolean): Promise<Buffer> {
+  const file = await disk.open(path, 'read');
+  try {
+    const bytes = Buffer.alloc(await file.size());
+    await file.read(bytes, 0).catch(async (error: unknown) => {
+      if (!skipsBadPages) throw error;
+      for (let at = 0; at < bytes.length; at += PAGE_BYTES)
+        await file.read(bytes.subarray(at, at + PAGE_BYTES), at).catch((cause: unknown) => checkAccess(path, cause));
+    });
+    return bytes;
+  } finally {
+    await file.close();
+  }
+}
+
+/** The frames of each block up to its first damaged one, by offset. Includes the blocks that follow the damage. */
+function intactFrames(bytes: Buffer, { size, syncMarker }: SegmentHeader): ReadonlyMap<number, Frame> {
+  const frames = new Map<number, Frame>();
+  for (let start = size; start < bytes.length;) {
+    const marker = bytes.indexOf(syncMarker, start);
+    const end = marker < 0 ? bytes.length : marker;
+    const first = start + entriesStart(bytes.subarray(start, end));
+    let at = first;
+    try {
+      while (at < end) {
+        const frame = readFrame(bytes, at, end);
+        frames.set(frame.offset, frame);
+        at = frame.end;
+      }
+    } catch (error) {
+      if (!(error instanceof ValueError)) throw error;
+    }
+    // What follows the last valid frame may be a damaged sync marker, and then another block.
+    start = (at > first ? at : end) + SYNC_BYTES;
+  }
+  return frames;
+}
+
+/**
+ * Reconstructs a damaged header from `fields` by trying each fsync policy and value of `isKept`. A candidate is right
+ * if the file contains its sync marker, which is derived from the header and ends every block.
+ */
+function originalHeader(bytes: Buffer, fields: SegmentHeaderFields): SegmentHeader | undefined {
+  return (['always', 'timed', 'never'] as const)
+    .flatMap((policy) => [true, false].map((isKept) => encodeSegmentHeader({ ...fields, policy, isKept })))
+    .find(({ syncMarker }) => bytes.indexOf(syncMarker) >= 0);
 }
