@@ -10,7 +10,7 @@ import type { Problem } from '../protocol/problem.js';
 import { REFUSED_HEADER } from '../protocol/refused-header.js';
 import type { Authenticator } from './authenticator.js';
 import { Delivery } from './delivery.js';
-import { CLOSE_CONNECTION, type Incoming, type Reply } from './http/exchange.js';
+import { type Chunk, CLOSE_CONNECTION, type Incoming, type Reply } from './http/exchange.js';
 import { optionsReply, type Origins } from './http/origins.js';
 import type { Outgoing } from './http/outgoing.js';
 import { LongAnswer } from './http/output-reply.js';
@@ -18,7 +18,6 @@ import { closedError, ProblemError, problemOf, problemReply } from './http/probl
 import type { OpenRequests } from './open-requests.js';
 import type { readAs } from './reads/read-as.js';
 import { eventSourceRetry } from './reads/stream-formats.js';
-import { ReplyStream } from './reply-stream.js';
 import { RequestContext } from './request-context.js';
 import type { ServerParts } from './route.js';
 import { decodeParams, methodsOf, routeOf, type Router } from './router.js';
@@ -40,6 +39,15 @@ export type Routing = Pick<ResponderParts, 'router' | 'authenticator' | 'headers
 };
 
 type Answer = Omit<Outgoing, 'delivery'>;
+
+type Next = IteratorResult<Chunk, undefined>;
+
+/** Gets the reason of the abort or what the route has thrown, and returns the last chunk. */
+type OnEnd = (reason: unknown, isWithinLine: boolean) => Chunk | undefined;
+
+const LINE_FEED = 10;
+
+const DONE: Next = { done: true, value: undefined };
 
 /** Takes a request through all that routes have in common. */
 export class Responder {
@@ -149,4 +157,58 @@ function byteLengthOf(text: string): number {
 function isAbort(reason: unknown): boolean {
   const isDomException = Object.prototype.toString.call(reason) === '[object DOMException]';
   return isDomException && (reason as DOMException).name === 'AbortError';
+}
+
+/** The body of a streamed answer. It ends as soon as its request aborts, even while the route waits for data. */
+class ReplyStream implements AsyncIterator<Chunk> {
+  readonly #source: AsyncIterator<Chunk>;
+  readonly #context: RequestContext;
+  #waiting: ((next: Next) => void) | undefined;
+  #last: Chunk | undefined;
+  #isWithinLine = false;
+  #hasEnded = false;
+
+  constructor(body: AsyncIterable<Chunk>, context: RequestContext, onEnd: OnEnd) {
+    this.#source = body[Symbol.asyncIterator]();
+    this.#context = context;
+    context.onAbort(() => this.#end(onEnd(context.signal.reason, this.#isWithinLine)));
+  }
+
+  next(): Promise<Next> {
+    if (this.#hasEnded) return Promise.resolve(this.#takeLast());
+    return new Promise((resolve) => {
+      this.#waiting = resolve;
+      this.#source.next().then(this.#onNext, this.#onError);
+    });
+  }
+
+  readonly #onNext = (next: IteratorResult<Chunk>): void => {
+    if (next.done === true) return this.#context.abort();
+    if (this.#hasEnded) return;
+    const last = next.value.at(-1);
+    if (last !== undefined) this.#isWithinLine = last !== '\n' && last !== LINE_FEED;
+    this.#deliver(next);
+  };
+
+  readonly #onError = (error: unknown): void => this.#context.abort(error);
+
+  #end(last: Chunk | undefined): void {
+    this.#hasEnded = true;
+    this.#last = last;
+    if (this.#waiting !== undefined) this.#deliver(this.#takeLast());
+    // Ignore errors: a route that waits for data may fail because of the abort, after the answer has ended.
+    this.#source.return?.().catch(() => undefined);
+  }
+
+  #deliver(next: Next): void {
+    const resolve = this.#waiting!;
+    this.#waiting = undefined;
+    resolve(next);
+  }
+
+  #takeLast(): Next {
+    const value = this.#last;
+    this.#last = undefined;
+    return value === undefined ? DONE : { done: false, value };
+  }
 }

@@ -10,13 +10,21 @@
 // - Only a command deletes confirmed outcomes, and on a state machine expired ones. So a user without room may run one
 //   that deletes some, if that leaves less than the user held on first running out of room.
 
+import {
+  COMMAND_IDS,
+  type HistoryStamp,
+  OUTCOMES,
+  QUOTA_WARNING_SHARE,
+  SESSIONS,
+  type Steps,
+  type View,
+} from '../../../core/facade.js';
 import { FORGET_MAX, type Call } from '../../../features/commands/run-once.js';
 import type { SessionTables } from '../../../features/commands/session-tables.js';
-import { COMMAND_IDS, OUTCOMES, QUOTA_WARNING_SHARE, SESSIONS, type View } from '../../../core/facade.js';
+import type { StateListener } from '../resources/store-states.js';
 import type { ServerParts } from '../route.js';
 import type { Job } from './executor.js';
-import { OutcomeCounter } from './outcome-counter.js';
-import { bytesOfRow, type OutcomeTally } from './outcome-tally.js';
+import { bytesOfRow, OutcomeTally } from './outcome-tally.js';
 
 /** The estimated size of a running command's outcome, in addition to the size of its input. */
 const IN_FLIGHT_BYTES = 2 ** 14;
@@ -42,6 +50,9 @@ interface InFlight {
   /** A promise for the end of each command in flight, oldest first. */
   readonly ends: Set<Promise<void>>;
 }
+
+/** Expiry times are rounded to the retention period of ids divided by this number. */
+const EXPIRY_STEPS = 256;
 
 export class OutcomeBound {
   readonly #parts: ServerParts;
@@ -165,5 +176,47 @@ export class OutcomeBound {
     for (const row of view[OUTCOMES].scan({ gte: [user, client], lte: [user, client, confirmed], limit: FORGET_MAX }))
       bytes += bytesOfRow(row);
     return bytes;
+  }
+}
+
+/**
+ * Keeps a tally of the session tables. It reads them before the first command, and again after an erasure or a restore,
+ * whose changes are in no batch. In between, it follows the batches, whichever process has written them.
+ */
+class OutcomeCounter {
+  readonly #parts: ServerParts;
+  readonly #stepMs: number;
+  readonly #listener: StateListener = { deliver: (batch) => this.#tally?.addBatch(batch), reset: () => undefined };
+  #tally: OutcomeTally | undefined;
+  /** Set if the tally is complete. */
+  #countedAt: HistoryStamp | undefined;
+  #counting: Promise<void> | undefined;
+
+  constructor(parts: ServerParts, idMs: number) {
+    this.#parts = parts;
+    this.#stepMs = Math.ceil(idMs / EXPIRY_STEPS);
+    parts.closed.addEventListener('abort', () => {
+      if (this.#tally !== undefined) parts.reader.states.listeners.delete(this.#listener);
+    });
+  }
+
+  /** The tally of the current state. While it is still being counted, returns a promise: await it and call again. */
+  current(): OutcomeTally | Promise<void> {
+    const { reader, scheduler, memory, closed } = this.#parts;
+    if (this.#counting !== undefined) return this.#counting;
+    if (this.#countedAt?.isValid === true) return this.#tally!;
+    this.#countedAt = undefined;
+    reader.states.listeners.add(this.#listener);
+    const nobody = { signal: closed, charge: () => memory.charge() };
+    const steps = reader.present(nobody, (view) => this.#count(view as unknown as View<SessionTables>));
+    if (steps.next().done === true) return this.#tally!;
+    this.#counting = scheduler.run(this, steps).finally(() => (this.#counting = undefined));
+    return this.#counting;
+  }
+
+  *#count(view: View<SessionTables>): Steps<void> {
+    this.#tally = new OutcomeTally(view.offset, this.#stepMs);
+    yield* this.#tally.addState(view);
+    this.#countedAt = this.#parts.reader.stamp();
   }
 }

@@ -1,10 +1,11 @@
-import { STORE_HEADER } from '../../protocol/store-header.js';
 import type { Hosting } from '../../../tenants/hosting.js';
+import { STORE_HEADER } from '../../protocol/store-header.js';
 import type { Reply } from '../http/exchange.js';
+import { closedError } from '../http/problems.js';
 import { openApiRoute } from '../openapi/openapi-route.js';
-import type { RequestContext } from '../request-context.js';
-import { readAs } from '../reads/read-as.js';
+import { readAs, type ReadStore } from '../reads/read-as.js';
 import type { ReadParts } from '../reads/read-parts.js';
+import type { RequestContext } from '../request-context.js';
 import type { Routing } from '../responder.js';
 import type { JsonObject, Route } from '../route.js';
 import { Router } from '../router.js';
@@ -13,7 +14,7 @@ import { Peers } from './peers.js';
 import { StoreAuthenticator } from './store-authenticator.js';
 import { StoreDispatcher } from './store-dispatcher.js';
 import { StorePrefix } from './store-prefix.js';
-import { storeReader } from './store-reader.js';
+import { isStoreMissing } from './store-problems.js';
 import { StoreRoutes } from './store-routes.js';
 import type { AnyStoresOptions } from './stores-options.js';
 
@@ -54,4 +55,22 @@ function withStoreName(reply: Reply, { incoming, storeName }: RequestContext): R
 
 function withStoreParameter({ parameters = [], ...operation }: JsonObject): JsonObject {
   return { ...operation, parameters: [...(parameters as readonly unknown[]), STORE_PARAMETER] };
+}
+
+/** Reads the store that `storeOf` chooses, as for a request. One that another process owns opens here as a guest. */
+function storeReader(hosting: Hosting, authenticator: StoreAuthenticator, local: StoreRoutes): ReadStore {
+  return async (user, { store, method = 'GET', url = 'http://localhost/', headers = new Headers() }, read) => {
+    const { store: name } = await authenticator.loginAs(user, { method, url, headers }, store);
+    const reach = (create: boolean) => hosting.reach(name, { create, forwarding: 'never' });
+    const place = await reach(false).catch(async (error: unknown) => {
+      if (isStoreMissing(error) && (await authenticator.mayCreate(name, user))) return reach(true);
+      throw error;
+    });
+    if ('address' in place) throw closedError();
+    try {
+      return await read(local.readPartsOf(place));
+    } finally {
+      place.release();
+    }
+  };
 }
