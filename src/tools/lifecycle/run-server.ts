@@ -4,23 +4,26 @@
 // 3. The store closes, which waits for subscribers and effects. The next release can now take over.
 // 4. The handler closes, the last answers are sent, and the process exits, whatever else it has open.
 import { once, setMaxListeners } from 'node:events';
+import { setTimeout as sleep } from 'node:timers/promises';
 
-import { checkOptions, MemoirError, messageOf, settlesWithin } from '../../core/facade.js';
+import { backoffMs, checkOptions, MemoirError, messageOf, settlesWithin } from '../../core/facade.js';
 import { internalsOf, IS_REWRITING } from '../../store/facade.js';
 import { openControlSocket, type ControlSocket } from '../control/control-socket.js';
 import { DrainingServer } from './draining-server.js';
-import { waitUntilRestartHelps } from './failed-log.js';
+import { isWritable } from './health.js';
 import { flushOutput, ignoreClosedOutput } from './process-output.js';
 import type { RunServerOptions, ServerApp, ServerBackup } from './server-types.js';
 import {
   answerPings,
   DRAIN_MS_MAX,
   isSupervised,
+  RESTARTS_VARIABLE,
   standbyOptions,
   stopWithSupervisor,
   tellSupervisor,
   waitForTurn,
 } from './supervisor-channel.js';
+import { diskProblem } from './trial-write.js';
 
 const LOOPBACK = '127.0.0.1';
 const ON_CLOSE_MS_MAX = 5000;
@@ -33,6 +36,9 @@ const ORIGINS = {
   handover: 'Was handed over by the previous server',
   restore: 'Restored the backup, which may lack the last writes of the previous server',
 };
+
+const LOG_CHECK_MS = 1000;
+const DISK_TRIALS = { firstMs: 1000, maxMs: 30_000 };
 
 /**
  * Runs this process as the HTTP server of one store, alone or under `memoir supervise`. It answers health checks below
@@ -205,4 +211,21 @@ class ServerProcess<L extends ServerBackup> {
 function describeStart(log: ServerBackup | undefined, head: number): string {
   if (log === undefined && head === 0) return 'Began empty: the data folder has no data';
   return `${ORIGINS[log?.origin() ?? 'folder']} (offset ${head})`;
+}
+
+/**
+ * Resolves when the log has failed, and its disk accepts writes again. An earlier restart would also end the reads,
+ * since opening a log writes.
+ *
+ * @throws (rejects) when the signal is aborted
+ */
+async function waitUntilRestartHelps(store: ServerApp['store'], dir: string, signal: AbortSignal): Promise<void> {
+  // The backoff continues across restarts, in case the trial succeeds where the log keeps failing.
+  for (let failures = Number(process.env[RESTARTS_VARIABLE] ?? 0); ; failures++) {
+    while (await isWritable(store)) await sleep(LOG_CHECK_MS, undefined, { signal });
+    await sleep(backoffMs(DISK_TRIALS, failures), undefined, { signal });
+    const problem = await diskProblem(dir);
+    if (problem !== undefined) console.error(`${problem} The server answers only reads until that changes.`);
+    else if (!(await isWritable(store))) return signal.throwIfAborted();
+  }
 }

@@ -8,14 +8,16 @@
 // - Batches are applied only to the state before them. In any doubt, everything is compared.
 // - A process whose store lags does not take the mirror back.
 
-import { MemoirError, platform, show } from '../../core/facade.js';
-import { isInHistory } from '../../store/facade.js';
+import { MemoirError, platform, show, sizeOf } from '../../core/facade.js';
+import { internalsOf, isInHistory, PAST } from '../../store/facade.js';
 import { digestOfText } from '../../web/protocol/definitions.js';
-import { applyBatches } from './apply-batches.js';
 import { Comparison } from './comparison.js';
 import type { Query, Session } from './databases/database.js';
 import { KeptEvents } from './kept-events.js';
+import { eventValues, keyOf, rowValues, type Values } from './layout/layout.js';
 import { Leftovers } from './leftovers.js';
+import { readBatches } from './read-batches.js';
+import { deleteRows, RowWriter } from './row-writer.js';
 import type { MirrorSettings } from './settings.js';
 import { readState, writeState, type MadeTable, type State } from './stored-state.js';
 import { TableChanges } from './table-changes.js';
@@ -27,6 +29,10 @@ export interface Update {
   /** True if this process has left the work to another. */
   readonly standsBy?: boolean;
 }
+
+/** A transaction ends with the batch that reaches one of these limits. */
+const BATCHES_MAX = 10_000;
+const BYTES_MAX = 4 * 2 ** 20;
 
 export class Updater {
   readonly #settings: MirrorSettings;
@@ -177,4 +183,48 @@ export class Updater {
 
 function sortsDates(state: State | undefined): boolean {
   return state === undefined || state.sortsDates === true;
+}
+
+/**
+ * Writes the net changes and the events of some batches after a state, and returns the new state. It deletes all old
+ * rows before it inserts the new ones, since updates in any order can violate a unique index that a user has added.
+ *
+ * @returns undefined, without having written, if a batch requires a full `Comparison` instead
+ */
+async function applyBatches(session: Session, settings: MirrorSettings, state: State): Promise<State | undefined> {
+  const { store, layout, isOutdatedBy } = settings;
+  const writes = new Map(
+    layout.targets.map((target) => [target, { deleted: [] as string[], inserted: new Map<unknown, Values>() }]),
+  );
+  const last = { lineage: state.lineage, offset: Math.min(store.head, state.offset + BATCHES_MAX) };
+  let { offset, at } = state;
+  let bytes = 0;
+  const past = internalsOf(store)[PAST]?.();
+  for await (const batch of readBatches(store, state.offset + 1, last)) {
+    if (isOutdatedBy(batch)) return undefined;
+    for (const { table, before, after } of batch.changes) {
+      const target = layout.tables.get(table);
+      if (target === undefined) continue;
+      past?.checkChanges?.(table);
+      const { deleted, inserted } = writes.get(target)!;
+      const key = keyOf(target, before ?? after!);
+      if (!inserted.delete(key)) deleted.push(key);
+      if (after !== undefined) inserted.set(keyOf(target, after), rowValues(target, after));
+      bytes += sizeOf(after ?? key);
+    }
+    for (const [target, values] of eventValues(layout, batch)) {
+      writes.get(target)!.inserted.set(values.at(-1), values);
+      bytes += sizeOf(values);
+    }
+    ({ offset, at } = batch);
+    if (bytes >= BYTES_MAX) break;
+  }
+
+  for (const [target, { deleted, inserted }] of writes) {
+    await deleteRows(session, target, deleted);
+    const writer = new RowWriter(session, target);
+    for (const values of inserted.values()) await writer.add(values);
+    await writer.flush();
+  }
+  return { ...state, offset, at };
 }

@@ -3,14 +3,17 @@
 import type { Tables } from '../../../codecs/definitions/table-types.js';
 import { TIMERS_TABLE } from '../../../codecs/schema/table-roles.js';
 import { equalPlain } from '../../../codecs/values/equality.js';
+import { isPlainObject } from '../../../codecs/values/plain-data.js';
 import { Rejection } from '../../../features/commands/rejection.js';
 import { followersOf } from '../../../features/erasure/refolding/followers.js';
 import { GENERATED_KEY } from '../../../features/merge/fork-timers.js';
 import type { ReplayWarning } from '../../../features/merge/merge-types.js';
-import { outcomeOf } from '../../../features/recorded-commands/recorded-command.js';
+import { outcomeOf, recordedCommand } from '../../../features/recorded-commands/recorded-command.js';
+import { callInfo } from '../../../features/sessions/caller.js';
 import { commandOfFiring, isFiring } from '../../../features/timers/fire-timer.js';
 import { tupleOf, type AnyBatch, type AnyChange, type AnyEvent } from '../../../log/batch.js';
 import { TIMERS_SEQUENCE } from '../../../log/system-catalog/timers.js';
+import { getOrInsert } from '../../../platform/collections/maps.js';
 import { show } from '../../../platform/errors.js';
 import { lastErasure } from '../../../txn/metadata/erases.js';
 import type { ReplayDifference, ReplayOverwrite } from '../replay-types.js';
@@ -19,11 +22,16 @@ import { isUpgrade, programChanges } from '../running/program-changes.js';
 import type { ReplayTarget } from '../running/replay-target.js';
 import type { Obstacle, Rerun } from '../sources/command-source.js';
 import { additionalEvents } from './additional-events.js';
-import { EXACT } from './comparison.js';
-import { tableWithOtherIds, tableWithOtherKeys } from './other-ids.js';
+import { type ChangePair, EXACT } from './comparison.js';
 import { causeOf } from './skipped-commands.js';
 
 const SAME_ROWS = 'check that clients and later commands still name the same rows';
+
+/** A UUID of version 8, as `newId` makes them. */
+const NEW_ID = /[0-9a-f]{8}-[0-9a-f]{4}-8[0-9a-f]{3}-[0-9a-f]{4}-[0-9a-f]{12}/g;
+
+/** The assumed maximum of ids that a command generates without storing them. The log does not record the count. */
+const UNUSED_MAX = 8;
 
 /** Records a warning on the fork for each batch that could make its merge wrong. */
 export class Warnings {
@@ -186,4 +194,52 @@ function rejectsWithoutReading({ execute, run: { at } }: Rerun): boolean {
   } catch (error) {
     return error instanceof Rejection && used.size === 0;
   }
+}
+
+/**
+ * Finds a table in which each run inserted a key that the other run did not.
+ *
+ * Clients and later commands refer to rows by their generated ids, so a replay must generate the same ids.
+ */
+function tableWithOtherKeys(pairs: readonly ChangePair[]): string | undefined {
+  const insertedOnlyBy = (side: keyof ChangePair, other: keyof ChangePair): readonly string[] =>
+    pairs.flatMap((pair) => (pair[side]?.kind === 'insert' && pair[other] === undefined ? [pair[side].table] : []));
+  const gone = new Set(insertedOnlyBy('original', 'replayed'));
+  return insertedOnlyBy('replayed', 'original').find((table) => gone.has(table));
+}
+
+/**
+ * Finds a table in which the original run and the replay stored different results of `newId`. A table is ignored if
+ * the replay only added rows to it.
+ */
+function tableWithOtherIds(
+  batch: AnyBatch,
+  pairs: readonly ChangePair[],
+  original: readonly AnyChange[],
+  replayed: readonly AnyChange[],
+): string | undefined {
+  const first = idsByTable(original);
+  const second = idsByTable(replayed);
+  const command = first.size > 0 ? recordedCommand(batch) : undefined;
+  if (command === undefined) return undefined;
+  const stored = [...first.values(), ...second.values()].reduce((sum, ids) => sum + ids.size, 0);
+  const drawn = Array.from({ length: stored + UNUSED_MAX }, callInfo(command.user, command.id, 0).newId);
+  const drawnIn = (ids: ReadonlySet<string> | undefined): string => drawn.filter((id) => ids?.has(id)).join();
+  const changed = new Set(pairs.flatMap((pair) => pair.original?.table ?? []));
+  return [...changed].find((table) => {
+    const both = [drawnIn(first.get(table)), drawnIn(second.get(table))];
+    return !both.includes('') && both[0] !== both[1];
+  });
+}
+
+function idsByTable(changes: readonly AnyChange[]): ReadonlyMap<string, ReadonlySet<string>> {
+  const found = new Map<string, Set<string>>();
+  for (const { table, after } of changes)
+    for (const id of idsIn(after)) getOrInsert(found, table, () => new Set<string>()).add(id);
+  return found;
+}
+
+function idsIn(value: unknown): readonly string[] {
+  if (typeof value === 'string') return value.match(NEW_ID) ?? [];
+  return Array.isArray(value) || isPlainObject(value) ? Object.values(value).flatMap(idsIn) : [];
 }

@@ -1,18 +1,19 @@
+import { EVENTS_TABLE, roleOf, STREAMS_TABLE } from '../../../codecs/schema/table-roles.js';
+import { equalRows } from '../../../codecs/values/unknown-fields.js';
 import { truncatedStream } from '../../../features/events/stream-state/stream-writes.js';
 import { eventsOf } from '../../../features/events/transaction-events.js';
 import type { AnyResolve } from '../../../features/merge/conflicts.js';
 import { mergeChanges } from '../../../features/merge/merge-changes.js';
 import { isFiring } from '../../../features/timers/fire-timer.js';
 import { commandOfTimer, type TimerRow } from '../../../features/timers/timer-row.js';
+import { type AnyBatch, type AnyChange, tupleOf } from '../../../log/batch.js';
 import { forgottenStreams } from '../../../log/events/forgotten-streams.js';
+import { rowId } from '../../../log/streams/net-changes.js';
 import type { FullParts } from '../../../store/full-parts.js';
-import type { AnyBatch } from '../../../log/batch.js';
 import type { OpenTransaction } from '../../../txn/transaction.js';
-import { EVENTS_TABLE, roleOf, STREAMS_TABLE } from '../../../codecs/schema/table-roles.js';
 import { copyRow } from './bookkeeping.js';
 import type { OriginalNumbers } from './original-numbers.js';
-import { isCopiedWhole, programTableChanges } from './program-changes.js';
-import { changesAfterExpiry } from './stuck-changes.js';
+import { isCopiedWhole, programChanges, programTableChanges } from './program-changes.js';
 import { firedTimer, renumberTimers, repeatFiring, repeatTimerChange } from './timers.js';
 
 /** Applies a batch's changes and events in a transaction of the fork, without running the code that produced them. */
@@ -55,4 +56,33 @@ function repeatStreamChanges(tx: OpenTransaction, { changes, events }: AnyBatch)
     const stream = eventsOf(tx).stream(key);
     stream.truncate(Math.min(after['start'] as number, stream.head + 1));
   }
+}
+
+/**
+ * Like `programChanges`, plus rows that expiry cannot delete. Call it after expiry, before any other write.
+ *
+ * A batch does not record whether expiry or the transaction body deleted an expired row. If expiry cannot delete the
+ * row in the fork, it is assumed to have failed in the store too, so the body deleted the row.
+ */
+function changesAfterExpiry(parts: FullParts, batch: AnyBatch): readonly AnyChange[] {
+  const ofBody = programChanges(parts, batch);
+  if (!parts.expirer.hasStuckRows) return ofBody;
+  const untouched = programTableChanges(parts, batch).filter(({ table, key, before }) =>
+    equalRows(before, parts.engine.tables.get(table)!.rowByKey(tupleOf(key))),
+  );
+  const written = new Set(ofBody.map(idOf));
+  // The store's expiry has cleared a reference, so it succeeded there, and fails only in the fork.
+  const hasCleared = untouched.some((one) => one.after !== undefined && !written.has(idOf(one)));
+  if (hasCleared && !expiresAgain(batch)) return ofBody;
+  const taken = new Set(untouched.map(idOf));
+  return [...untouched, ...ofBody.filter((one) => !taken.has(idOf(one)))];
+}
+
+/** A merge and an undo delete expired rows again after their writes, which may have removed the obstacle. */
+function expiresAgain({ meta }: AnyBatch): boolean {
+  return meta['merges'] !== undefined || meta['undoes'] !== undefined;
+}
+
+function idOf({ table, key }: AnyChange): string {
+  return rowId(table, tupleOf(key));
 }

@@ -1,17 +1,23 @@
+import { COMMAND_IDS, SESSIONS } from '../../../codecs/schema/table-roles.js';
+import { cloneData } from '../../../codecs/values/plain-data.js';
 import type { AnyCommand } from '../../../features/commands/command-types.js';
 import { PLAIN_ID_PREFIX } from '../../../features/commands/own-calls.js';
-import { recordedCommand } from '../../../features/recorded-commands/recorded-command.js';
+import { recordedCommand, type RecordedCommand } from '../../../features/recorded-commands/recorded-command.js';
 import { storedRecordOf } from '../../../features/recorded-commands/stored-record.js';
-import type { AnyBatch, Meta } from '../../../log/batch.js';
 import { callInfo } from '../../../features/sessions/caller.js';
+import type { AnyBatch, Meta } from '../../../log/batch.js';
+import { erasesOf } from '../../../log/erasure/erasure-batch.js';
+import { inputReader, type ReadInput } from '../../../web/protocol/command-input.js';
 import { CONFIRM } from '../../../web/protocol/commands.js';
 import { REDO, UNDO } from '../../../web/protocol/undo.js';
-import { COMMAND_IDS, SESSIONS } from '../../../codecs/schema/table-roles.js';
+import { ServedCommand } from '../../../web/server/commands/served-command.js';
+import { sameCommonParts } from '../report/comparison.js';
 import { CannotRerun, type CommandSource, type FoundCommand, type Rerun } from './command-source.js';
-import { CurrentCommand } from './current-command.js';
 import { commandOfEntry, entryOf } from './entry-batches.js';
-import { withRecordedUser } from './recorded-user.js';
-import { erasesOf } from '../../../log/erasure/erasure-batch.js';
+import { validatorOf, type Validate, type Validated } from './validate-again.js';
+
+/** The field name that is reported when a handler copies the whole user. */
+const ALL_FIELDS = '*';
 
 /** Takes commands from the records that a server or a node has put into their batches. */
 export class RecordSource implements CommandSource {
@@ -71,4 +77,86 @@ function servedCommand({ meta, changes }: AnyBatch): string | undefined {
 function withTrace<A extends object>(info: A, { traceparent, tracestate }: Meta): A {
   if (traceparent === undefined) return info;
   return { ...info, trace: { traceparent, ...(tracestate !== undefined && { tracestate }) } };
+}
+
+/** A command's current definition. Recorded inputs are schema outputs, so transforms must not run on them again. */
+class CurrentCommand {
+  readonly handler: AnyCommand['handler'];
+  readonly #withCodecs: ServedCommand;
+  /** The input readers, by command version. */
+  readonly #schemas: ReadonlyMap<number, ReadInput>;
+  readonly #validators: ReadonlyMap<number, Validate>;
+
+  constructor(name: string, command: AnyCommand) {
+    const { codec, handler, options } = command;
+    const steps = Object.entries(options.upcasts ?? {});
+    const upcasts = Object.fromEntries(steps.map(([from, step]) => [from, { codec: step.codec, to: step.to }]));
+    const older = steps.map(([from, step]) => [Number(from), inputReader(step)] as const);
+    this.handler = handler;
+    this.#withCodecs = new ServedCommand(name, { codec, handler, options: { ...options, upcasts } });
+    this.#schemas = new Map([...older, [this.#withCodecs.version, inputReader(command)]]);
+    const versions = [...steps, [this.#withCodecs.version, command] as const];
+    this.#validators = new Map(versions.map(([version, { schema }]) => [Number(version), validatorOf(schema)]));
+  }
+
+  reads(version: number): boolean {
+    return version >= this.#withCodecs.oldest && version <= this.#withCodecs.version;
+  }
+
+  /** Validates a recorded input with that version's Standard Schema. Transforms can make the result `unknown`. */
+  validate(version: number, input: unknown): Validated {
+    return this.#validators.get(version)!(input);
+  }
+
+  /** @throws `CannotRerun`, and what an upcast throws */
+  read(version: number, input: unknown): unknown {
+    try {
+      return this.#withCodecs.read(version, input).input;
+    } catch {
+      return this.#withCodecs.read(version, this.#withDefaults(version, input)).input;
+    }
+  }
+
+  /** The schema may add and remove fields. If it changes or rejects a value, the command cannot be replayed. */
+  #withDefaults(version: number, input: unknown): unknown {
+    try {
+      const output = this.#schemas.get(version)!(input);
+      if (sameCommonParts(input, output)) return output;
+    } catch {
+      // Reported below, like a changed value.
+    }
+    throw new CannotRerun({ name: this.#withCodecs.name, reason: 'input' });
+  }
+}
+
+/**
+ * @param isPartial true if the user had more fields than the record
+ * @throws `CannotRerun` if the handler read a field that the record lacks, whether it then returned or threw
+ */
+function withRecordedUser(
+  { name, user }: RecordedCommand,
+  isPartial: boolean,
+  run: (user: RecordedCommand['user']) => unknown,
+): unknown {
+  const missing: string[] = [];
+  const note = (target: object, field: string | symbol): object => {
+    // `JSON.stringify` asks every object for `toJSON`.
+    if (typeof field === 'string' && !(field in target) && field !== 'toJSON') missing.push(field);
+    return target;
+  };
+  const watched = new Proxy(cloneData(user), {
+    get: (target, field): unknown => Reflect.get(note(target, field), field),
+    has: (target, field) => field in note(target, field),
+    getOwnPropertyDescriptor: (target, field) => Reflect.getOwnPropertyDescriptor(note(target, field), field),
+    ownKeys: (target) => Reflect.ownKeys(isPartial ? note(target, ALL_FIELDS) : target),
+  });
+  try {
+    const value = run(watched);
+    if (missing.length === 0 || value instanceof Promise) return value;
+  } catch (error) {
+    // `structuredClone` refuses a proxy.
+    if ((error as Partial<Error> | undefined)?.name === 'DataCloneError') missing.push(ALL_FIELDS);
+    if (missing.length === 0) throw error;
+  }
+  throw new CannotRerun({ name, reason: 'user', field: missing[0]! });
 }

@@ -4,8 +4,9 @@ import { RUNTIME, type Runtime } from '../../../fsm/host/runtime.js';
 import { HostRunner } from './host-runner.js';
 import type { NodeParts } from './node-parts.js';
 import type { RaftNode } from './raft-node.js';
+import type { SeededRandom } from './seeded-random.js';
 import { Simulation, type SimulationOptions } from './simulation.js';
-import { inVirtualTime } from './virtual-platform.js';
+import type { VirtualTimeScheduler } from './virtual-time-scheduler.js';
 
 /** Options of `simulateNodes`. */
 export interface NodesOptions<N extends AsyncDisposable> extends SimulationOptions {
@@ -141,4 +142,39 @@ export class SimulatedNodes<N extends AsyncDisposable> extends Simulation<HostRu
  */
 export function simulateNodes<N extends AsyncDisposable>(options: NodesOptions<N>): SimulatedNodes<N> {
   return new SimulatedNodes(options);
+}
+
+/**
+ * Runs `work` with the pauses and waits of all stores in virtual time. Snapshots, folders and effects use such waits,
+ * and in real time they would make runs with the same seed differ.
+ */
+async function inVirtualTime<A>(
+  scheduler: VirtualTimeScheduler,
+  random: SeededRandom,
+  work: () => Promise<A>,
+): Promise<A> {
+  const real = { ...platform };
+  const wait: typeof platform.wait = (ms, signal) =>
+    new Promise((resolve) => {
+      if (signal?.aborted === true) return resolve();
+      const end = (): void => {
+        for (const stop of stops) stop();
+        resolve();
+      };
+      const stops = [scheduler.schedule(ms, end), onAbort(signal, end)];
+    });
+  const virtual: Partial<typeof platform> = {
+    elapsed: () => scheduler.now,
+    random: () => random.next(),
+    pause: () => wait(0),
+    idle: () => wait(1),
+    wait,
+    after: (ms, target, act) => scheduler.schedule(ms, () => act(target)),
+  };
+  Object.assign(platform, virtual);
+  try {
+    return await work();
+  } finally {
+    Object.assign(platform, real);
+  }
 }
