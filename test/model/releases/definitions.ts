@@ -104,14 +104,15 @@ export function dropListOf(root: Definition): string[] {
   return [...root.drop, ...inner].toSorted();
 }
 
-/** What a release has removed. That includes dropped names, to which a rollback can have written again. */
+/** What a release has removed, and does not drop. A rollback can have written to a name that was dropped earlier. */
 export function retiredListOf({ root, others = [] }: Release): string[] {
   const places = placesIn(root);
   const removed = [{ definition: root, path: [] }, ...places].flatMap(({ definition, path }) =>
     [...definition.removed, ...definition.dropped].map((one) => nameOf([...path, one])),
   );
   const defined = places.map(({ path }) => nameOf(path));
-  return [...removed, ...others].filter((name) => !defined.includes(name));
+  const accounted = new Set([...defined, ...dropListOf(root)]);
+  return [...removed, ...others].filter((name) => !accounted.has(name));
 }
 
 /** One line, which is the same for equal definitions. It leaves out `drop`. */

@@ -1,6 +1,6 @@
 // A release that forgets to account for a name. It must be refused if the name has data, and write nothing.
 import { expectMatch, expectTrue } from '../harness/match.js';
-import { dropListOf, nameOf, retiredListOf, type Definition, type Release } from './definitions.js';
+import { nameOf, retiredListOf, type Definition, type Release } from './definitions.js';
 import type { Bound } from './history.js';
 import type { Data } from './migration.js';
 import { hasValue, idOf, type Stored } from './values.js';
@@ -33,7 +33,7 @@ function newlyRetired(world: World, release: Release): string[] {
     if (now === undefined) return values.length > 0 ? owner.definition.name : [];
     return now.migrations.length >= owner.version ? [] : removedWithData(owner, now, values, [now]);
   });
-  return paths.filter((path) => retiredListOf(release).includes(path) && !dropListOf(release.root).includes(path));
+  return paths.filter((path) => retiredListOf(release).includes(path));
 }
 
 /** Opens a new release without its newly retired names, as if it had removed them, or renamed them without an alias. */

@@ -81,7 +81,7 @@ it('refuses to decide on a stream with a retired event, until its type is droppe
     store.transactAsync((tx) => Promise.resolve(void decideOn(tx as never, stream, rules as never, null as never)));
   await run(release(['Waved']), decide('ada'));
   await expect(run(release(['Waved']), decide('eve'))).rejects.toMatchObject({ ...refusal, event: 'Waved' });
-  await run({ ...release(['Waved']), drop: ['Waved'] }, decide('eve'));
+  await run({ ...release(['Waved']), retired: [], drop: ['Waved'] }, decide('eve'));
 });
 
 type Fold = (data: Event['data']) => Event['data'];

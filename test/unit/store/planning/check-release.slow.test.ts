@@ -80,6 +80,18 @@ describe.each<[string, Release, Work, Release]>([
     await run(newer);
   });
 
+  it('is refused if it retires a name that is still in `drop`', async () => {
+    const { run, bytes } = releaseFolder();
+    await run(older, write);
+    const before = bytes();
+    await expect(run({ ...newer, retired: [name], drop: [name] })).rejects.toMatchObject({
+      code: 'DefinitionInvalid',
+      path: 'retired',
+      message: expect.stringContaining(`${name} is also in \`drop\``),
+    });
+    expect(bytes()).toBe(before);
+  });
+
   it('opens if nothing is stored under that name', async () => {
     const { run } = releaseFolder();
     const other = (release: Release) => ({ ...release, tables: { ...(release['tables'] as object), o: rowsWith() } });
