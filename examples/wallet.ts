@@ -11,7 +11,7 @@ import { pipeline, put, scanBy } from 'memoir/folds';
 import { eitherDecider, eitherHandler, transactTask, tryDecideOn } from 'memoir/fp';
 import { openNode } from 'memoir/fsm';
 import { fileLog } from 'memoir/log/file';
-import { localCluster } from 'memoir/testing';
+import { localCluster, specificationOf } from 'memoir/testing';
 import { filter, map, merge } from 'rxjs';
 
 // 1. Define the events
@@ -52,7 +52,18 @@ console.log(E.isRight(paid) && paid.right.result); // 800
 const refused = await transactTask(first, (tx) => pay(tx, { user: 'ada', shop: 'cinema', cents: 900 }))();
 console.log(refused); // { _tag: 'Left', left: 'InsufficientFunds' }
 
-// 3. Derive tables with a pipeline
+// 3. Test the rule
+
+const given = specificationOf(wallet);
+const deposited = { type: 'Deposited', data: { user: 'ada', cents: 500, byCard: true } } as const;
+const spent = { type: 'Paid', data: { user: 'ada', shop: 'bakery', cents: 500 } } as const;
+const oneCent = { user: 'ada', shop: 'bakery', cents: 1 };
+
+given([deposited]).when(spent.data).then(spent).thenState(0); // Ada can spend all that she has
+given([deposited, spent]).when(oneCent).thenThrows('InsufficientFunds'); // but not a cent more
+console.log('the rule holds'); // the rule holds
+
+// 4. Derive tables with a pipeline
 
 const sales = pipeline({
   name: 'sales',
@@ -89,7 +100,7 @@ const options = { events, projections: [sales] };
 const store = await openStore({ ...options, log });
 console.log(store.now().shops.get('bakery')); // { shop: 'bakery', cents: 200 }
 
-// 4. Watch a live query
+// 5. Watch a live query
 
 const topShops = (db: ViewOf<typeof store>) =>
   Array.from(db.shops.scan('byCents', { reverse: true, limit: 3 }), ({ shop }) => shop);
@@ -98,7 +109,7 @@ const ranking = store.live(topShops).subscribe((top) => console.log(top)); // [ 
 await transactTask(store, (tx) => pay(tx, { user: 'ada', shop: 'cinema', cents: 300 }))();
 ranking.unsubscribe();
 
-// 5. Continue from a snapshot
+// 6. Continue from a snapshot
 
 console.log(await store.saveSnapshot()); // 4
 await store.close();
@@ -107,7 +118,7 @@ const reopened = await openStore({ ...options, log });
 await transactTask(reopened, (tx) => pay(tx, { user: 'ada', shop: 'cinema', cents: 300 }))();
 console.log([...reopened.now().duplicates.scan()]); // [ { offset: 5, user: 'ada' } ]
 
-// 6. Read the past
+// 7. Read the past
 
 console.log(await readAt(reopened, 2, topShops)); // [ 'bakery' ]
 
@@ -115,7 +126,7 @@ const revenue = timeline(reopened, (db) => db.shops.get('cinema')?.cents ?? 0, {
 await revenue.forEach(({ offset, value }) => console.log(offset, value)); // 1 0, then 4 300, then 5 600
 await reopened.close();
 
-// 7. Run it as a state machine
+// 8. Run it as a state machine
 
 const command = commandOn({}, events);
 const commands = {
@@ -134,7 +145,7 @@ await a.run('pay', payment).catch(({ data }: Rejection) => console.log(data)); /
 console.log(await a.read(topShops)); // [ 'florist' ]
 await Promise.all([a.close(), b.close()]);
 
-// 8. Change an event
+// 9. Change an event
 
 const DepositV2 = t.strict({
   user: t.string,

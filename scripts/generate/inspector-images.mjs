@@ -1,4 +1,11 @@
-// Takes the pictures in docs/operate/inspect.md. Needs Chromium, at /usr/bin/chromium or where CHROMIUM says.
+// Takes the pictures of the inspector in the manual: all, or those that the arguments name, such as `inspector-log`.
+// Needs Chromium, at /usr/bin/chromium or where CHROMIUM says.
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 
 import { chromium } from 'playwright';
@@ -10,11 +17,15 @@ const { openShop, showShop } = await tsImport('../../examples/inspector.ts', {
   parentURL: import.meta.url,
   tsconfig: path('tsconfig.json'),
 });
-const { url } = await showShop(openShop().shop);
+const { url: shopUrl } = await showShop(openShop().shop);
 const browser = await chromium.launch({ executablePath: process.env['CHROMIUM'] ?? '/usr/bin/chromium' });
 
+const names = process.argv.slice(2);
+const isWanted = (name) => names.length === 0 || names.includes(name);
+
 /** @param {(page: import('playwright').Page) => Promise<unknown>} act */
-async function shoot(name, options, act) {
+async function shoot(name, { url = shopUrl, ...options }, act) {
+  if (!isWanted(name)) return;
   const page = await browser.newPage({
     viewport: { width: 1080, height: 540 },
     timezoneId: 'Europe/Paris',
@@ -26,6 +37,27 @@ async function shoot(name, options, act) {
   await page.waitForTimeout(600);
   await page.screenshot({ path: path(`docs/images/${name}.png`) });
   await page.close();
+}
+
+/** Runs the tutorial's program in a temporary folder, and `memoir studio` on its log while `use` runs. */
+async function withWalletStudio(use) {
+  const cwd = mkdtempSync(join(tmpdir(), 'wallet-'));
+  const tsx = path('node_modules/tsx/dist/cli.mjs');
+  execFileSync(process.execPath, [tsx, '--tsconfig', path('tsconfig.json'), path('examples/wallet.ts')], { cwd });
+  const studio = spawn(process.execPath, [path('cli/memoir.mjs'), 'studio', 'wallet-demo', '--as-stored'], {
+    cwd,
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
+  const exited = once(studio, 'exit');
+  try {
+    const { value: url } = await createInterface(studio.stdout)[Symbol.asyncIterator]().next();
+    if (url === undefined) throw new Error('memoir studio has exited without an address');
+    await use(url);
+  } finally {
+    studio.kill();
+    await exited;
+    rmSync(cwd, { recursive: true });
+  }
 }
 
 await shoot('inspector', {}, async (page) => {
@@ -49,5 +81,17 @@ await shoot('inspector-chart', {}, async (page) => {
   await page.getByRole('button', { name: 'Draw again' }).waitFor();
   await page.getByLabel('Point of the chart').click({ position: { x: 520, y: 40 } });
 });
+if (isWanted('tutorial-inspector')) {
+  await withWalletStudio((url) =>
+    // The clicks of the tutorial's last step.
+    shoot('tutorial-inspector', { url, viewport: { width: 1080, height: 440 } }, async (page) => {
+      await page.getByRole('button', { name: 'shops' }).click();
+      await page.getByRole('cell', { name: 'cinema' }).click();
+      await page.waitForTimeout(600);
+      await page.keyboard.press('ArrowLeft');
+      await page.getByRole('cell', { name: '300' }).first().waitFor();
+    }),
+  );
+}
 await browser.close();
 process.exit();

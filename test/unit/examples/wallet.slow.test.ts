@@ -1,4 +1,5 @@
 import { spawnSync } from 'node:child_process';
+import { symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { describe, expect, it } from 'vitest';
@@ -34,5 +35,15 @@ describe('the wallet', () => {
     const first = run();
     expect(first).toEqual({ status: 0, stdout: expect.stringContaining("method: 'card'"), stderr: '' });
     expect(run()).toEqual(first);
+  });
+
+  it('fails its test with the message in the tutorial if the reader breaks the overdraft rule', async () => {
+    const [, rule, broken, message] = /change\s`(.+?)`\sto\s`(.+?)`.+?stops\swith\s`(.+?)`/s.exec(tutorial!.text)!;
+    const cwd = testFolder();
+    symlinkSync(join(root, 'node_modules'), join(cwd, 'node_modules'), 'junction');
+    writeFileSync(join(cwd, 'wallet.ts'), example!.text.replace(rule!, broken!));
+    const program = await buildProgram(join(cwd, 'wallet.ts'));
+    const { status, stderr } = spawnSync(process.execPath, [program], { cwd, encoding: 'utf8' });
+    expect({ status, stderr }).toEqual({ status: 1, stderr: expect.stringContaining(message!) });
   });
 });
