@@ -1,4 +1,4 @@
-// Runs every scenario on every deployment, and compares each result with its cell in docs/storage/logs.md.
+// Runs every scenario on every deployment, and compares each result with its cell in docs/reference/deployments.md.
 import { randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -105,7 +105,7 @@ async function resultOf(task: Task, site: Site, refusal: Refusal | undefined): P
 
 /** The cells of the table of tasks, by line, with the text of each link in its place. */
 function documentedTable(): string[][] {
-  const page = readFileSync(join(root, 'docs/storage/logs.md'), 'utf8').replaceAll(/\[(.*?)\]\(.*?\)/g, '$1');
+  const page = readFileSync(join(root, 'docs/reference/deployments.md'), 'utf8').replaceAll(/\[(.*?)\]\(.*?\)/g, '$1');
   const lines = page
     .split('\n\n')
     .find((block) => block.startsWith('| task '))!

@@ -1,4 +1,5 @@
-// The manual's main tasks. No scenario knows its deployment. Each key is a row of the table in docs/storage/logs.md.
+// The manual's main tasks. No scenario knows its deployment.
+// Each key is a row of the table in docs/reference/deployments.md.
 import { deciderStateAt, readAt, table, upgrade, type FactOf } from 'memoir';
 import { commandOn } from 'memoir/commands';
 import { queryOn } from 'memoir/query';

@@ -1,4 +1,4 @@
-/** What a program can rely on in a folder and in PostgreSQL alike. docs/storage/logs.md lists what differs. */
+/** What a program can rely on in a folder and in PostgreSQL alike. docs/reference/deployments.md lists what differs. */
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 
