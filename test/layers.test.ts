@@ -53,9 +53,11 @@ const EXCLUDED: Record<string, string[]> = {
   'web/react': ['store', 'fsm', 'tenants', 'web/server'],
 };
 
-/** Packages and folders that need a host or an optional peer, and who may import them, besides the entries. */
+/** Packages, and folders that need a host or an optional peer, and who may import them, besides the entries. */
 const RESTRICTED: Record<string, string[]> = {
   avsc: ['codecs/avro'],
+  '@noble': ['codecs/bytes'],
+  '@scure': ['codecs/bytes'],
   'fp-ts': ['tools/fp'],
   'fast-check': ['tools/testing'],
   '@nats-io': ['storage/jetstream'],
@@ -127,6 +129,7 @@ it.each([
   ['web/react/a', 'store/facade', 'not for browsers'],
   ['web/client/a', 'node:fs', 'not for browsers'],
   ['log/a', 'avsc', 'restricted'],
+  ['log/a', '@noble/hashes/sha2.js', 'restricted'],
   ['store/a', 'storage/file/a', 'restricted'],
 ])('%s must not import %s: %s', (from, to, problem) => {
   expect(problemOf(from, to)).toBe(problem);

@@ -21,10 +21,10 @@ const storeFrom = (entry, options = '') => `
 
 /** `kBMax` limits the gzipped size; with `above`, what the program adds to that of another entry. */
 const PROGRAMS = [
-  { entry: 'memoir/core', kBMax: 105, prints: [0, 1], source: storeFrom('memoir/core') },
+  { entry: 'memoir/core', kBMax: 106, prints: [0, 1], source: storeFrom('memoir/core') },
   {
     entry: 'memoir/client',
-    kBMax: 159,
+    kBMax: 162,
     prints: [0, 1],
     source: `
       import * as t from 'io-ts';
@@ -40,11 +40,11 @@ const PROGRAMS = [
       client.run('add', 't1').catch(() => {});
       client.close();`,
   },
-  { entry: 'memoir', kBMax: 410, prints: [0, 1], source: storeFrom('memoir') },
+  { entry: 'memoir', kBMax: 413, prints: [0, 1], source: storeFrom('memoir') },
   {
     entry: 'schedule of memoir',
     above: 'memoir/core',
-    kBMax: 2, // clients run commands that call it, and must not get the full store with it
+    kBMax: 4, // clients run commands that call it, and must not get the full store with it
     prints: [0, 1, 3],
     source: `
       import { getTimer, schedule, unschedule } from 'memoir';
@@ -106,7 +106,7 @@ const PROGRAMS = [
   },
   {
     entry: 'memoir/fsm',
-    kBMax: 455,
+    kBMax: 458,
     prints: [1],
     source: `
       import * as t from 'io-ts';

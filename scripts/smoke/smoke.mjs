@@ -251,10 +251,15 @@ function checkBundle() {
     writeFileSync(join(alone, 'package.json'), '{"type":"module"}');
     run(process.execPath, [join(alone, 'memoir.js'), '--help']);
   });
-  check('it has the licenses of the code within the SQL parser', () => {
-    const licenses = readFileSync(join(folder, 'node_modules/memoir/dist/cli/licenses.md'), 'utf8');
-    for (const name of ['libpg-query', 'libpg_query', 'PostgreSQL'])
-      if (!licenses.includes(`## ${name} `)) throw new Error(`licenses.md lacks ${name}`);
+  check('it has the licenses of bundled libraries, and of the code within the SQL parser', () => {
+    const credits = {
+      'dist/licenses.md': ['avsc', '@noble/hashes', '@scure/base'],
+      'dist/cli/licenses.md': ['string-width', 'libpg-query', 'libpg_query', 'PostgreSQL'],
+    };
+    for (const [file, names] of Object.entries(credits)) {
+      const licenses = readFileSync(join(folder, 'node_modules/memoir', file), 'utf8');
+      for (const name of names) if (!licenses.includes(`## ${name} `)) throw new Error(`${file} lacks ${name}`);
+    }
   });
   checkTypes('in a bundle for browsers');
   check("the README's program runs", () => {

@@ -4,6 +4,16 @@ import { describe, expect, it } from 'vitest';
 import { fromBase64Url, toBase64Url } from '../../../../src/codecs/bytes/base64url.js';
 import { runs } from '../../../support/setup/runs.js';
 
+it('toBase64Url gives the text of btoa, in the alphabet for URLs and without padding', () => {
+  fc.assert(
+    fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
+      const base64 = btoa(String.fromCharCode(...bytes));
+      expect(toBase64Url(bytes)).toBe(base64.replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', ''));
+    }),
+    { numRuns: runs(1000) },
+  );
+});
+
 describe('fromBase64Url', () => {
   it('decodes the result of toBase64Url to the same bytes', () => {
     fc.assert(
