@@ -24,7 +24,6 @@ const slow = ['{test,cli/test}/**/*.slow.test.ts'];
 /** Slow tests that measure the memory, the stack or the timers of their process, and so need one of their own. */
 const isolated = [
   'test/unit/codecs/bytes/forged-bytes.slow.test.ts',
-  'test/unit/codecs/json/flat-record-reader.slow.test.ts',
   'test/unit/features/consumers/consume.slow.test.ts',
   'test/unit/features/expiry/expiry-timer.slow.test.ts',
   'test/unit/features/subscriptions/delivery/acknowledgements.slow.test.ts',

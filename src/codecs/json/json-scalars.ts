@@ -10,7 +10,7 @@ const SHORT = 128;
 
 export const QUOTE = 0x22;
 export const BACKSLASH = 0x5c;
-export const ZERO = 0x30;
+const ZERO = 0x30;
 
 /**
  * Writes a string of JSON with as few escapes as `JSON.stringify`.
