@@ -5,7 +5,6 @@ import { untilBuilt, untilConnected, type LiveSource } from './live-source.js';
 import { ResultSnapshots } from './result-snapshots.js';
 import { rowReuser } from './reuse-rows.js';
 import { handOver, leaveToBrowser, suspendOn } from './suspended-queries.js';
-import { retryCheckOf, useKeyCheck } from './unstable-keys.js';
 
 /** Options of `useLive` and `useGrowingList`. */
 export interface UseLiveOptions<A> {
@@ -37,7 +36,6 @@ export function useResult<R extends Synced<unknown>>(
   { suspend = false, initial }: UseLiveOptions<unknown>,
   whileLoading?: Partial<R>,
 ): R {
-  useKeyCheck(from, key);
   const source = useMemo(
     () => untilBuilt(initial === undefined ? createSource() : untilConnected(createSource(), from), whileLoading),
     [from, key],
@@ -57,17 +55,12 @@ export function useResult<R extends Synced<unknown>>(
   // Effects run in order, so the component has subscribed by now.
   useEffect(() => handOver(from, key), [from, key]);
 
-  if (!result.isLoading || (source.isSynced && snapshots.hasLoaded)) {
-    if (suspend) retryCheckOf(from)?.rendered(key);
-    return result;
-  }
+  if (!result.isLoading || (source.isSynced && snapshots.hasLoaded)) return result;
   if (initial !== undefined) return { ...result, value: initial };
   // A store has no value to show while it is loading.
   if (!suspend && source.isSynced) return result;
   if (source.isIdle()) throw leaveToBrowser();
-  const thrown = suspendOn(from, key, createSource);
-  retryCheckOf(from)?.suspended(key, thrown);
-  throw thrown;
+  throw suspendOn(from, key, createSource);
 }
 
 function placeholderOf<R extends Synced<unknown>>(result: R, isLoading: boolean, initial: unknown): R {
