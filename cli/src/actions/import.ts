@@ -4,6 +4,7 @@ import type { AnyStore, Events, Tables } from 'memoir';
 import { namedShapes } from 'memoir/internal';
 import { pathOfOverflow } from 'memoir/internal/avro';
 
+import { checkZone } from '../csv/dates.js';
 import { loadDefinitions, type Definitions, type Library, type Program } from '../data/definitions.js';
 import { EXIT, Failure } from '../failure.js';
 import { Folder } from '../data/folder.js';
@@ -39,6 +40,7 @@ export async function runImport(
   path: string,
   options: Options,
 ): Promise<void> {
+  checkZone(options.zone);
   const program = await loadDefinitions(options.definitions);
   const { library, definitions } = program;
   const input = inputOf(library, tableOf(library, definitions, name, options.definitions), definitions.tables[name]);

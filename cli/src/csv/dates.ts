@@ -1,4 +1,6 @@
-import { fixedOffset, offsetAt } from '../options/zones.js';
+import { DAY_MS, parseTimeZone, type TimeZone } from 'memoir/internal';
+
+import { EXIT, Failure } from '../failure.js';
 import { readInstant, ValueProblem } from '../output/json-values.js';
 
 export interface DateStyle {
@@ -115,7 +117,32 @@ function contradictedBy(parts: Parts, style: DateStyle, field: object): string |
   return orderOf(first, style) === order ? undefined : [first['one'], first['two'], first['year']].join(first['mark']);
 }
 
-const DAY_MS = 86_400_000;
+/** Checks the value of `--zone`. @throws `Failure` */
+export function checkZone(zone: string | undefined): void {
+  try {
+    if (zone !== undefined && fixedOffset(zone) === undefined) parseTimeZone(zone);
+  } catch {
+    const forms = 'UTC, an offset such as +01:00, or a name such as Europe/Berlin';
+    throw new Failure(EXIT.usage, `--zone must be ${forms}, got ${JSON.stringify(zone)}`);
+  }
+}
+
+/** The offset from UTC in ms; undefined for a zone whose offset changes. */
+function fixedOffset(zone: string): number | undefined {
+  if (/^(Z|UTC|GMT)$/i.test(zone)) return 0;
+  const [, sign, hours, minutes = '0', seconds = '0'] =
+    /^(?:UTC|GMT)?([+-])(\d\d)(?::?(\d\d)(?::(\d\d))?)?$/i.exec(zone) ?? [];
+  if (sign === undefined) return undefined;
+  return (sign === '-' ? -1 : 1) * (Number(hours) * 3600 + Number(minutes) * 60 + Number(seconds)) * 1000;
+}
+
+const zones = new Map<string, TimeZone>();
+
+/** The offset from UTC in ms that a named zone has at an instant. */
+function offsetAt(at: number, zone: string): number {
+  if (!zones.has(zone)) zones.set(zone, parseTimeZone(zone));
+  return zones.get(zone)!(at);
+}
 
 /** The date of `today` or `yesterday` in a zone, such as 2026-03-01; undefined for other text. */
 export function namedDay(text: string, zone: string): string | undefined {

@@ -1,7 +1,6 @@
 import { InvalidArgumentError, Option, type Command } from 'commander';
 
 import type { Empty } from '../csv/columns.js';
-import { isZone } from '../options/zones.js';
 
 /** How to read a file, as far as it does not say so itself. */
 export interface ReadingOptions {
@@ -39,7 +38,7 @@ export function addReadingOptions(command: Command): void {
     )
     .option('--map <column=field>', 'the field of a column; "column=" leaves it out', parseMapping, new Map())
     .addOption(choice('--dates <order>', 'the order of dates such as 01/02/2026', ['dmy', 'mdy']))
-    .option('--zone <zone>', 'the time zone of times that name none', parseZone)
+    .option('--zone <zone>', 'the time zone of times that name none')
     .addOption(choice('--decimal <mark>', 'the decimal mark of numbers such as 1.234', ['point', 'comma']))
     .option('--round', 'round numbers that have too many digits, and cut times to milliseconds')
     .option(
@@ -55,11 +54,6 @@ function parseMapping(text: string, map: Map<string, string>): Map<string, strin
   const at = text.lastIndexOf('=');
   if (at === -1) throw new InvalidArgumentError('Write COLUMN=FIELD.');
   return map.set(text.slice(0, at), text.slice(at + 1));
-}
-
-function parseZone(text: string): string {
-  if (isZone(text)) return text;
-  throw new InvalidArgumentError('Write UTC, an offset such as +01:00, or a name such as Europe/Berlin.');
 }
 
 function parseEmpty(text: string, map: Map<string, Empty>): Map<string, Empty> {

@@ -1,5 +1,6 @@
 import { MemoirError, show } from '../../../platform/errors.js';
 
+/** The length of a day in UTC. */
 export const DAY_MS = 86_400_000;
 
 /** Returns how far the clocks of a zone are ahead of UTC at a time, in ms. */
