@@ -7,9 +7,9 @@ import type { CurrentRowSchema, CurrentTableSchema } from './current-schema.js';
 import { SchemaMapping } from './schema-mapping.js';
 import {
   fieldIncompatibilities,
-  isAboutPlainData,
   shapeIncompatibilities,
   type FieldMatcher,
+  type Incompatibility,
 } from './schema-resolution.js';
 import { hasUnknownField } from './unknown-fields.js';
 import { defaultSource } from '../standard-schema/schema-defaults.js';
@@ -24,21 +24,30 @@ const PLAIN_HINT =
 
 /** Lists why data of the stored schema cannot be read under the current one. Empty if they may be readable. */
 export function schemaIncompatibilities(mapping: SchemaMapping, isIgnored?: IsIgnored): readonly string[] {
+  return allFaults(mapping, isIgnored).map(({ reason }) => reason);
+}
+
+function allFaults(mapping: SchemaMapping, isIgnored?: IsIgnored): readonly Incompatibility[] {
   const { tables, events = [] } = mapping.written;
   const inTables = tables.flatMap((table) =>
-    isIgnored?.(table) === true ? [] : faultsOf(mapping, table).map((fault) => `${table.name}: ${fault}`),
+    isIgnored?.(table) === true ? [] : prefixed(table.name, faultsOf(mapping, table)),
   );
   const inEvents = events.flatMap((event) => {
     const now = mapping.eventOf(event.name);
-    return now === undefined ? [] : rowFaults(mapping, event, now).map((fault) => `event ${event.name}: ${fault}`);
+    return now === undefined ? [] : prefixed(`event ${event.name}`, rowFaults(mapping, event, now));
   });
   return [...inTables, ...inEvents];
 }
 
+function prefixed(owner: string, faults: readonly Incompatibility[]): readonly Incompatibility[] {
+  return faults.map((fault) => ({ ...fault, reason: `${owner}: ${fault.reason}` }));
+}
+
 /** @param what names the stored data @throws `SchemaIncompatible` with all reasons */
 export function checkReadable(mapping: SchemaMapping, what: string, isIgnored?: IsIgnored): void {
-  const reasons = schemaIncompatibilities(mapping, isIgnored);
-  if (reasons.length === 0) return;
+  const faults = allFaults(mapping, isIgnored);
+  if (faults.length === 0) return;
+  const reasons = faults.map(({ reason }) => reason);
   const { events = [] } = mapping.written;
   const tables = mapping.written.tables.filter((table) => isIgnored?.(table) !== true);
   const isTooOld =
@@ -49,7 +58,7 @@ export function checkReadable(mapping: SchemaMapping, what: string, isIgnored?: 
       'newer `migrate` steps, or restore a backup from before them'
     : `${what} cannot be read under these definitions: ${reasons.join('; ')}. Change them, or use \`migrate\`. If ` +
       'the data are from a newer release, deploy that one again';
-  const hint = !isTooOld && reasons.some(isAboutPlainData) ? PLAIN_HINT : undefined;
+  const hint = !isTooOld && faults.some((fault) => fault.isAboutPlainData === true) ? PLAIN_HINT : undefined;
   throw errorWithHint('SchemaIncompatible', message, { reasons, ...(isTooOld && { reason: 'ReleaseTooOld' }) }, hint);
 }
 
@@ -66,7 +75,7 @@ export function mayBeEmpty(mapping: SchemaMapping, table: TableSchema): boolean 
   );
 }
 
-function faultsOf(mapping: SchemaMapping, table: TableSchema): readonly string[] {
+function faultsOf(mapping: SchemaMapping, table: TableSchema): readonly Incompatibility[] {
   const now = mapping.tableOf(table.name);
   return now === undefined || now.isDerived === true ? [] : tableFaults(mapping, table, now);
 }
@@ -101,20 +110,26 @@ export function couldReadTable(earlier: SchemaMapping | undefined, later: Schema
   return fits(from, to, equalPlain(from.resolved.ids, to.resolved.ids) ? undefined : fieldIncompatibilities);
 }
 
-function tableFaults(mapping: SchemaMapping, written: TableSchema, now: CurrentTableSchema): readonly string[] {
+function tableFaults(
+  mapping: SchemaMapping,
+  written: TableSchema,
+  now: CurrentTableSchema,
+): readonly Incompatibility[] {
   const faults = rowFaults(mapping, written, now);
   if (written.version !== now.version) return faults;
   const sides = { writer: mapping.asWritten(written), reader: mapping.asDefined(now) };
   if (isSameKey(sides, written.primaryKey, now.primaryKey)) return faults;
   return [
-    `the primary key changed from (${written.primaryKey.join(', ')}) to (${now.primaryKey.join(', ')})`,
+    { reason: `the primary key changed from (${written.primaryKey.join(', ')}) to (${now.primaryKey.join(', ')})` },
     ...faults,
   ];
 }
 
-function rowFaults(mapping: SchemaMapping, written: RowSchema, now: CurrentRowSchema): readonly string[] {
-  if (written.version > now.version)
-    return [`was written by version ${written.version} of the definition, which is newer than version ${now.version}`];
+function rowFaults(mapping: SchemaMapping, written: RowSchema, now: CurrentRowSchema): readonly Incompatibility[] {
+  if (written.version > now.version) {
+    const by = `version ${written.version} of the definition, which is newer than version ${now.version}`;
+    return [{ reason: `was written by ${by}` }];
+  }
   // The result of migration steps is checked row by row.
   if (written.version < now.version) return [];
   const writer = mapping.asWritten(written);
@@ -181,7 +196,7 @@ export function typeFaults(
   sides: Sides,
   what: string,
   compare: typeof fieldIncompatibilities = shapeIncompatibilities,
-): readonly string[] {
+): readonly Incompatibility[] {
   const { writer, reader } = sides;
   return compare(writer.row, reader.row, what, matcherAt(sides, writer.root, reader.root));
 }

@@ -9,19 +9,26 @@ import type { EnumShape, FieldShape, RecordShape, Shape, TupleShape, UnionShape 
 const COMPARISONS_MAX = 2 ** 20;
 const OPEN_MAX = 256;
 
+/** A reason why stored values cannot be read. */
+export interface Incompatibility {
+  readonly reason: string;
+  /** The values were stored as plain data, without a shape. */
+  readonly isAboutPlainData?: boolean;
+}
+
 /** All reasons why rows of the writer's shape cannot be read as the reader's, with paths; empty if they can. */
-export function shapeIncompatibilities(writer: Shape, reader: Shape, what = 'row', match = byName): string[] {
+export function shapeIncompatibilities(writer: Shape, reader: Shape, what = 'row', match = byName): Incompatibility[] {
   return isSameShape(writer, reader) ? [] : fieldIncompatibilities(writer, reader, what, match);
 }
 
 /** Like `shapeIncompatibilities`, but compares even equal shapes: `match` may treat same-named fields as different. */
-export function fieldIncompatibilities(writer: Shape, reader: Shape, what: string, match: FieldMatcher): string[] {
+export function fieldIncompatibilities(
+  writer: Shape,
+  reader: Shape,
+  what: string,
+  match: FieldMatcher,
+): Incompatibility[] {
   return new SchemaResolution(writer, reader).faults(writer, reader, what, match);
-}
-
-/** True for a reason from these functions about values that were stored as plain data, without a shape. */
-export function isAboutPlainData(reason: string): boolean {
-  return reason.includes(': may be plain, ') || reason.includes(': was written as plain, ');
 }
 
 /** Says where a field of the reader's object gets its value from. */
@@ -61,17 +68,18 @@ class SchemaResolution {
     this.readers = namedShapes(reader);
   }
 
-  faults(writer: Shape, reader: Shape, path: string, match: FieldMatcher): string[] {
-    if (--this.#left < 0 || this.#open.size > OPEN_MAX) return [`${path}: is too complex to compare`];
+  faults(writer: Shape, reader: Shape, path: string, match: FieldMatcher): Incompatibility[] {
+    if (--this.#left < 0 || this.#open.size > OPEN_MAX) return [{ reason: `${path}: is too complex to compare` }];
     const from = dereference(writer, this.writers);
     const to = dereference(reader, this.readers);
     if (to.kind === 'plain') return [];
     if (from.kind === 'union') return from.branches.flatMap((branch) => this.faults(branch, to, path, match));
     if (from.kind === 'enum') return this.#enumFaults(from, to, path);
+    const isAboutPlainData = from.kind === 'plain';
     if (to.kind === 'union') {
       const branch = this.branchFor(from, to, match);
       return branch === undefined
-        ? [`${path}: may be ${describe(from)}, for which the current union has no branch`]
+        ? [{ reason: `${path}: may be ${describe(from)}, for which the current union has no branch`, isAboutPlainData }]
         : this.faults(from, branch, path, match);
     }
     if (from.kind === 'record' && to.kind === 'record')
@@ -80,9 +88,9 @@ class SchemaResolution {
       return this.#once(from, to, () => this.#items(from, to, path, match));
     if ((from.kind === 'list' || from.kind === 'map') && from.kind === to.kind)
       return this.faults(from.item, to.item, `${path}.item`, match);
-    return from.kind === to.kind || isPromotable(from.kind, to.kind)
-      ? []
-      : [`${path}: was written as ${describe(from)}, which cannot be read as ${describe(to)}`];
+    if (from.kind === to.kind || isPromotable(from.kind, to.kind)) return [];
+    const reason = `${path}: was written as ${describe(from)}, which cannot be read as ${describe(to)}`;
+    return [{ reason, isAboutPlainData }];
   }
 
   /**
@@ -101,7 +109,11 @@ class SchemaResolution {
     return holding ?? namesake[0] ?? sameTags ?? (alike.length === 1 ? alike[0] : undefined);
   }
 
-  #once(from: RecordShape | TupleShape, to: RecordShape | TupleShape, compare: () => string[]): string[] {
+  #once(
+    from: RecordShape | TupleShape,
+    to: RecordShape | TupleShape,
+    compare: () => Incompatibility[],
+  ): Incompatibility[] {
     const pair = `${from.name} ${to.name}`;
     if (this.#open.has(pair)) return [];
     this.#open.add(pair);
@@ -110,7 +122,7 @@ class SchemaResolution {
     return found;
   }
 
-  #fields(from: RecordShape, to: RecordShape, path: string, match: FieldMatcher): string[] {
+  #fields(from: RecordShape, to: RecordShape, path: string, match: FieldMatcher): Incompatibility[] {
     const matches = to.fields.map((field) => match(field, from, to));
     const matched = new Set(matches.map(({ written }) => written));
     const removed = from.fields.filter((field) => !matched.has(field));
@@ -122,25 +134,31 @@ class SchemaResolution {
       if (written === undefined) {
         if (isSpared) return [];
         const first = aliasAdvice(at, removed);
-        return [`${at}: is required but missing in the stored rows: ${first}${advice('make it optional, or ')}`];
+        return [
+          { reason: `${at}: is required but missing in the stored rows: ${first}${advice('make it optional, or ')}` },
+        ];
       }
       const may =
-        written.optional && !isSpared ? [`${at}: is required but may be missing in the stored rows: ${advice()}`] : [];
+        written.optional && !isSpared
+          ? [{ reason: `${at}: is required but may be missing in the stored rows: ${advice()}` }]
+          : [];
       return [...may, ...this.faults(written.shape, field.shape, at, inner)];
     });
   }
 
-  #items(from: TupleShape, to: TupleShape, path: string, match: FieldMatcher): string[] {
-    if (from.items.length !== to.items.length)
-      return [
-        `${path}: was written with ${from.items.length} items, but the current definition has ${to.items.length}`,
-      ];
+  #items(from: TupleShape, to: TupleShape, path: string, match: FieldMatcher): Incompatibility[] {
+    const stored = from.items.length;
+    const own = to.items.length;
+    if (stored !== own)
+      return [{ reason: `${path}: was written with ${stored} items, but the current definition has ${own}` }];
     return from.items.flatMap((item, i) => this.faults(item, to.items[i]!, `${path}.${i}`, match));
   }
 
-  #enumFaults(from: EnumShape, to: Shape, path: string): string[] {
+  #enumFaults(from: EnumShape, to: Shape, path: string): Incompatibility[] {
     const lost = from.values.map(fromEnumValue).filter((value) => !matchesShape(to, value, this.readers));
-    return lost.length === 0 ? [] : [`${path}: may be ${lost.join(', ')}, which the current definition does not allow`];
+    return lost.length === 0
+      ? []
+      : [{ reason: `${path}: may be ${lost.join(', ')}, which the current definition does not allow` }];
   }
 }
 

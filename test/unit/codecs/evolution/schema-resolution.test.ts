@@ -10,7 +10,7 @@ import { shapeOf } from '../../../../src/codecs/shapes/shape-from-codec.js';
 
 const rowShape = (codec: t.Mixed) => shapeOf(t.type({ f: codec }));
 const problems = (writer: t.Mixed, reader: t.Mixed): string[] =>
-  shapeIncompatibilities(rowShape(writer), rowShape(reader));
+  shapeIncompatibilities(rowShape(writer), rowShape(reader)).map(({ reason }) => reason);
 
 /** Encodes a row with one codec, and decodes it with another. */
 function readAs(writer: t.Mixed, reader: t.Mixed, f: unknown): unknown {
@@ -115,7 +115,9 @@ describe('reading rows with another codec', () => {
       fields: [{ name: 'next', optional: true, shape: { kind: 'ref' as const, name: 'Self' } }],
     };
     const reader = { kind: 'record' as const, name: 'Row', fields: [{ name: 'f1999', optional: true, shape: self }] };
-    expect(shapeIncompatibilities(writer, reader)).toEqual([expect.stringContaining('too complex')]);
+    expect(shapeIncompatibilities(writer, reader)).toEqual([
+      { reason: expect.stringContaining('too complex') as string },
+    ]);
   });
 
   it('supports recursive types', () => {
@@ -126,4 +128,12 @@ describe('reading rows with another codec', () => {
     const value = { leaf: 1, kids: [{ leaf: 2, kids: [] }] };
     expect(readAs(tree(t.Int), tree(t.union([t.number, t.null])), value)).toEqual({ f: value });
   });
+});
+
+it('flags a fault about plain data, but not one about the value "plain"', () => {
+  const isFlagged = (writer: t.Mixed, reader: t.Mixed) =>
+    shapeIncompatibilities(rowShape(writer), rowShape(reader)).some((fault) => fault.isAboutPlainData === true);
+  expect(isFlagged(t.unknown, t.string)).toBe(true);
+  expect(isFlagged(t.unknown, t.union([t.string, t.number]))).toBe(true);
+  expect(isFlagged(t.keyof({ plain: null, rich: null }), t.literal('rich'))).toBe(false);
 });
