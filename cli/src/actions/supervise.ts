@@ -9,7 +9,7 @@ import type { Terminal } from '../output/terminal.js';
 import { outliveOutput } from '../supervisor/closed-output.js';
 import { DeployFolder } from '../supervisor/deploy-folder.js';
 import { listenForDeploys } from '../supervisor/deploy-socket.js';
-import { refusalOfNewStore } from '../supervisor/empty-folder.js';
+import { noteIfEmpty, whyNotToServe } from '../supervisor/empty-folder.js';
 import { createProxy } from '../supervisor/proxy.js';
 import { doubtAboutCurrent } from '../supervisor/replaced-data.js';
 import { Supervisor } from '../supervisor/supervisor.js';
@@ -34,8 +34,9 @@ export async function runSupervise(_: Terminal, project: string, options: Option
   process.umask(0o077); // only this user can deploy, and read the files in DEPLOY_DIR
   const own = realpathSync(project);
   const dataDir = realpathSync(DATA_DIR);
+  noteIfEmpty(folder, dataDir);
   const doubt =
-    (await refusalOfNewStore(folder, dataDir)) ?? (folder.current() && (await doubtAboutCurrent(folder, dataDir, own)));
+    (await whyNotToServe(folder, dataDir)) ?? (folder.current() && (await doubtAboutCurrent(folder, dataDir, own)));
   const supervisor = new Supervisor(folder, { main, dataDir, restartsHung: options.restartHung === true }, doubt);
   const stopRequested = new Promise((resolve) => process.on('SIGINT', resolve).on('SIGTERM', resolve));
 

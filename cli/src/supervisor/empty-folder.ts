@@ -9,21 +9,22 @@ import type { DeployFolder } from './deploy-folder.js';
 import type { ReleaseProcess } from './release-process.js';
 import { lineageOf } from './replaced-data.js';
 
+/** Records that the folder has no store, although one was served. Call it before each `whyNotToServe`. */
+export function noteIfEmpty(folder: DeployFolder, dataDir: string): void {
+  if (folder.lineage() !== undefined && !hasStore(dataDir)) folder.noteEmpty();
+}
+
 /**
  * Why no release may serve the folder, if its store may have been created while the recorded one was missing. Call it
  * before a server opens the folder, and again when that server listens.
  */
-export async function refusalOfNewStore(
+export async function whyNotToServe(
   folder: DeployFolder,
   dataDir: string,
   server?: ReleaseProcess,
 ): Promise<string | undefined> {
   const served = folder.lineage();
-  if (served === undefined) return undefined;
-  if (!hasStore(dataDir)) {
-    folder.noteEmpty();
-    return undefined;
-  }
+  if (served === undefined || !hasStore(dataDir)) return undefined;
   if (!folder.wasEmpty() || server?.isDownloaded === true) return undefined;
   const found = server?.lineage ?? (await lineageOf(dataDir));
   if (found === '' || isSameLog(served, found) || isCopiedLog(found)) return undefined;

@@ -15,7 +15,7 @@ import { messageOf } from 'memoir';
 import { diskProblem } from 'memoir/internal';
 
 import type { DeployFolder } from './deploy-folder.js';
-import { refusalOfNewStore } from './empty-folder.js';
+import { noteIfEmpty, whyNotToServe } from './empty-folder.js';
 import { checkPlan, type PlanRequest } from './release-plan.js';
 import { ReleaseProcess, type Report, type ServerSettings } from './release-process.js';
 import { lineageOf } from './replaced-data.js';
@@ -192,7 +192,8 @@ export class Supervisor {
   /** Stops the process and returns false, unless it may use the data that are in the folder. */
   async #admit(child: ReleaseProcess, report: Report): Promise<boolean> {
     try {
-      const refusal = await refusalOfNewStore(this.#folder, this.#settings.dataDir, child);
+      noteIfEmpty(this.#folder, this.#settings.dataDir);
+      const refusal = await whyNotToServe(this.#folder, this.#settings.dataDir, child);
       if (refusal === undefined) return true;
       if (this.serving !== undefined) throw new Error(refusal);
       this.#doubt = refusal;
