@@ -1,7 +1,8 @@
 import { MemoirError } from '../../platform/errors.js';
 import type { BlockRange, BlockTransaction, ExpectedBlock, Slice } from '../blocks/block-store.js';
 import type { Query } from './postgres-client.js';
-import { LOCK_MS, SYNC_COMMIT, type LogTables } from './postgres-tables.js';
+import { SYNC_COMMIT } from '../../log/stored/sync-commit.js';
+import { LOCK_MS, type LogTables } from './postgres-tables.js';
 import { DATABASE_OID, timelineOf } from './postgres-timeline.js';
 
 /** Where a log is, and how its appends are announced. */

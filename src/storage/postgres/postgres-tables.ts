@@ -4,6 +4,7 @@ import pg from 'pg';
 
 import { MemoirError } from '../../platform/errors.js';
 import type { LogCaps } from '../../log/byte-log.js';
+import { SYNC_COMMIT } from '../../log/stored/sync-commit.js';
 import type { PostgresClient, Query } from './postgres-client.js';
 
 /** The qualified and quoted names of the tables. */
@@ -20,14 +21,6 @@ const IDLE_MS = 5000;
  * while it waits, so without a limit repeated attempts would use up the server's connections.
  */
 export const LOCK_MS = 2000;
-
-/**
- * An always-true SQL condition that every writing transaction evaluates. It raises `synchronous_commit` from `off` to
- * `on` until the transaction ends, and keeps any other value. The value at the commit counts (`synchronous_commit` in
- * "Write Ahead Log" of the manual), so this needs no statement of its own, and leaves nothing in the session.
- */
-export const SYNC_COMMIT = `(select set_config('synchronous_commit',
-  coalesce(nullif(current_setting('synchronous_commit'), 'off'), 'on'), true) is not null)`;
 
 /** Hashes a list of names to 16 hexadecimal digits. */
 export function digestOf(...names: readonly string[]): string {

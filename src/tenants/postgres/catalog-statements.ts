@@ -13,7 +13,7 @@
 //   also looks for the store's row, so that it inserts nothing if the deletion happens after its snapshot was taken.
 // - A time of null means never: `least` ignores null ("Conditional Expressions" in PostgreSQL's manual).
 
-import { SYNC_COMMIT } from '../../storage/postgres/postgres-tables.js';
+import { SYNC_COMMIT } from '../../log/stored/sync-commit.js';
 import type { CatalogTables } from './catalog-tables.js';
 
 const NAMED = 's.fleet = $1 and s.name = $2';

@@ -1,4 +1,4 @@
-import { SYNC_COMMIT } from '../../storage/postgres/postgres-tables.js';
+import { SYNC_COMMIT } from '../../log/stored/sync-commit.js';
 import type { ReleaseRecords } from '../catalog.js';
 import type { LeaseParts } from './process-lease.js';
 

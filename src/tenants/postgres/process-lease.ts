@@ -7,7 +7,7 @@
 // - It also ends with a restart of the server, which may have been a failover that lost claims.
 
 import type { PostgresCall, PostgresClient, Query, Row } from '../../storage/postgres/postgres-client.js';
-import { SYNC_COMMIT } from '../../storage/postgres/postgres-tables.js';
+import { SYNC_COMMIT } from '../../log/stored/sync-commit.js';
 import { platform } from '../../platform/platform.js';
 import type { CatalogTables } from './catalog-tables.js';
 

@@ -1,4 +1,4 @@
-import { settlesWithin } from '../../../core/facade.js';
+import { settlesWithin, SYNC_COMMIT } from '../../../core/facade.js';
 import { digestOfText } from '../../../web/protocol/definitions.js';
 import { quote } from '../layout/names.js';
 import { POSTGRES_TYPES } from './column-types.js';
@@ -17,7 +17,7 @@ const TIMEOUT_FACTOR_MAX = 64;
  */
 const SET_LIMITS = `
   select set_config('statement_timeout', $1, true), set_config('idle_in_transaction_session_timeout', $1, true),
-    set_config('synchronous_commit', coalesce(nullif(current_setting('synchronous_commit'), 'off'), 'on'), true)`;
+    ${SYNC_COMMIT}`;
 
 const INSPECT = `
   select a.attname::text as name, format_type(a.atttypid, a.atttypmod) as type,
