@@ -49,7 +49,7 @@ export interface State extends Position {
 
 interface StoredState extends State {
   readonly format: unknown;
-  /** The offset at which the lease was written. Version 0.4 passes a lease on without renewing it. */
+  /** Always `offset`. Part of the format: some of its readers ignore a lease that has another value here. */
   readonly heldAt?: number;
 }
 
@@ -68,8 +68,8 @@ export async function readState(database: Database, query: Query, name: string):
   }
   const [row] = await query(`select state from ${table} where name = ${database.parameter(0)}`, [name]);
   if (row === undefined) return undefined;
-  const { format, heldAt, ...state } = parseJson(row['state']!) as StoredState;
-  if (format === FORMAT) return heldAt === state.offset ? state : { ...state, heldUntil: undefined };
+  const { format, heldAt: _, ...state } = parseJson(row['state']!) as StoredState;
+  if (format === FORMAT) return state;
   throw new MemoirError('FormatUnknown', `the mirror ${show(name)} has the format ${show(format)}: update memoir`);
 }
 
