@@ -49,7 +49,7 @@ export function encodeCommand({ name, version, at, input, call }: EncodedCommand
   return bytes;
 }
 
-/** Marks an encoded command as one for the current outcome rules. A machine of memoir 0.12 cannot decode it. */
+/** Marks an encoded command as one for the current outcome rules. A machine that lacks them cannot decode it. */
 export function markCommand(command: Uint8Array): Uint8Array {
   if (!isMarked(command)) command[0] = command[0]! + MARK;
   return command;

@@ -82,7 +82,7 @@ export interface SetupOptions {
   readonly at?: number;
   /**
    * Begins with an entry that switches a state of memoir 0.12 or earlier to the current rules, for good. Propose it
-   * after all machines are upgraded, since one of 0.12 cannot apply it. Default: false.
+   * after all machines are upgraded, since older ones cannot apply it. Default: false.
    */
   readonly upgrade?: boolean;
   /**
@@ -141,7 +141,7 @@ export interface Fsm<S extends Tables, C extends Commands<S, E>, E extends Event
   readonly appliedIndex: number;
   /**
    * Encodes a command as the `data` of an entry, which you then propose to the cluster. Equal inputs and times give
-   * equal bytes, except on a machine that still has the rules of memoir 0.12: see `SetupOptions.upgrade`. An empty
+   * equal bytes, except on a machine that has not switched to the current rules: see `SetupOptions.upgrade`. An empty
    * machine encodes for the current rules, so let it catch up first.
    * @throws `RowInvalid` if the input does not match the command's codec; `OptionInvalid`; `SchemaIncompatible` if
    *   the machine's definitions differ from the recorded ones

@@ -68,9 +68,9 @@ export interface PastReads {
   isRemoval(table: string, change: { readonly kind: ChangeKind; readonly offset: number }): boolean;
   /** @throws (rejects) `ProjectionStale` if `history` would refuse these changes of a row, which a scan has found */
   checkHistory(table: string, range: OffsetRange, changes: readonly Omit<AnyRowChange, 'id'>[]): Promise<void>;
-  /** @throws `ProjectionStale` if the changes of a table may be wrong. A store of 0.12 lacks it. */
+  /** @throws `ProjectionStale` if the changes of a table may be wrong. Another copy's store may lack it. */
   checkChanges?(table: string): void;
-  /** @throws `RebuildFailed` if the error is that of a stale table whose build has failed. A store of 0.12 lacks it. */
+  /** @throws `RebuildFailed` if the error is of a stale table whose build failed. Another copy's store may lack it. */
   checkRebuild?(error: unknown): void;
   timeline(query: (view: never) => unknown, options: TimelineOptions): Observable<TimelinePoint<unknown>>;
 }
@@ -157,7 +157,7 @@ export interface StoreSetup {
   readonly adoptStopped: (projected: object, failure: MemoirError | undefined) => void;
   /** See `ErasedLineages.has`. */
   readonly isInErasedLineage: (batch: Position) => boolean;
-  /** A replica of 0.12 in the same process asks for the erased values only if it finds this. */
+  /** A replica of another copy of memoir may ask for the erased values only if it finds this. */
   readonly erasures: 'handled';
   /** Throws if a mirror needs the option `environment`, and the store lacks it. */
   readonly checkEnvironment: () => void;

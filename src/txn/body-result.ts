@@ -1,5 +1,5 @@
 // A body fails by throwing. One that returns its failure, or the rest of its work, would commit what it has done so
-// far, so it is refused. Entries of 0.12 commit, as they always have.
+// far, so it is refused. Entries under rules version 0 commit.
 
 import { findUnfinished, type Unfinished } from '../platform/async/callback-results.js';
 import { MemoirError } from '../platform/errors.js';

@@ -13,7 +13,7 @@ import { EXIT, Failure, type ExitCode } from '../failure.js';
 import type { DeployRequest, Supervisor } from './supervisor.js';
 
 export type DeployMessage =
-  // Without these two fields, a command of 0.12 would run the plan itself, and send only its release's path.
+  // Without these two fields, a command may run the plan itself, and send only its release's path.
   | { readonly kind: 'accepted'; readonly runsPlan: true; readonly comparesProjections: true }
   | { readonly kind: 'progress'; readonly text: string }
   | { readonly kind: 'failed'; readonly text: string; readonly exitCode?: ExitCode }

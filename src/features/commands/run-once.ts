@@ -128,13 +128,13 @@ function runById(tx: Tx, call: IdCall, run: () => unknown): CallResult {
   if (after !== undefined && find(after) === undefined) return EARLY;
 
   const result = outcomeOf(tx, call, run);
-  // Entries of 0.12 store every failure.
+  // Entries under rules version 0 store every failure.
   if (!isRemembered(call) && openOf(tx).rulesVersion >= 1) return result;
   ids.insert({ user, id, digest, expires: tx.at + call.retentionMs, value: result.value, refusal: result.refusal });
   return result;
 }
 
-/** True if an erasure may have replaced ids by their hashes. Nodes of 0.12 do not look for those. */
+/** True if an erasure may have replaced ids by their hashes. Rules version 0 does not look for those. */
 function hasErased(tx: object): boolean {
   const { rulesVersion, storedSequences } = openOf(tx);
   return rulesVersion >= 1 && erasureOffset(storedSequences) !== undefined;
@@ -150,7 +150,7 @@ function outcomeOf(tx: object, { refusal, hidden }: Call | PlainCall, run: () =>
   return { kind: 'new', value: refusePromise(keepingHidden(tx, hidden, run)), refusal };
 }
 
-/** Runs a handler whose writes must keep the fields that are hidden from its user. Entries of 0.12 may remove them. */
+/** Runs a handler whose writes must keep the fields that are hidden from its user, except under rules version 0. */
 export function keepingHidden(tx: object, fields: HiddenFields | undefined, run: () => unknown): unknown {
   if (fields === undefined) return run();
   const open = openOf(tx);

@@ -65,7 +65,7 @@ export class TransactionEvents implements BatchEvents {
 
   get folds(): CachedFolds | undefined {
     const { deciderStates, isOutdated } = this.#context;
-    // Entries of 0.12 keep their outcomes, even if their `evolve` is not pure.
+    // Entries under rules version 0 keep their outcomes, even if their `evolve` is not pure.
     if (this.#tx.rulesVersion < 1 || isOutdated?.() === true) return undefined;
     this.#folds ??= new CachedFolds(deciderStates, this.#tx.offset);
     return this.#folds;

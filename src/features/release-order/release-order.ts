@@ -75,7 +75,7 @@ export class ReleaseOrder {
       const fromCurrent = this.listed.slice(this.listed.indexOf(this.#current));
       return releases.filter((one) => fromCurrent.some((listed) => isRecordOf(listed, one)));
     }
-    // The program may run on memoir 0.4, which lists no releases.
+    // A set that only memoir 0.4 has written lists no releases.
     return (this.own.handlers ?? []).length === 0 ? releases.filter((one) => 'handlers' in one).slice(-1) : [];
   }
 

@@ -3,7 +3,7 @@
 // rules of version 0.
 //
 // An empty machine marks its commands, since it cannot know its log. In an older log they are skipped, so that no
-// machine applies what one of memoir 0.12 cannot.
+// machine applies what one that knows only version 0 cannot.
 
 import { json } from '../../codecs/json/json-codec.js';
 import { lockDates } from '../../codecs/values/read-only-dates.js';

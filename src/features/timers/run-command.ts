@@ -20,7 +20,7 @@ export function inputOfTimer(row: TimerRow, { commandInputs, rules }: TimerComma
   const { version, data } = row;
   const name = commandOfTimer(row)!;
   const path = `commands.${name}`;
-  // Under the rules of 0.12, other nodes may be unable to run it.
+  // Under rules version 0, other nodes may be unable to run it.
   const coder = rules.version >= 1 ? commandInputs.get(name) : undefined;
   if (coder === undefined)
     throw new MemoirError('DefinitionInvalid', `this release has no command ${show(name)}`, { path });

@@ -18,7 +18,7 @@ export type TimerRow = Omit<Timer, 'key' | 'command' | 'input'> & {
 /** The `data` of a timer that runs a command. */
 export type CommandData = Pick<StoredRecording, 'input' | 'inputRules'>;
 
-/** No event type has this suffix, since ids are numbered from 1. So 0.12 and earlier park the timer. */
+/** No event type has this suffix, since ids are numbered from 1. So a store without command timers parks it. */
 const COMMAND_SUFFIX = numberedId('', 0);
 
 /** The `type` of the timers that run a command. */

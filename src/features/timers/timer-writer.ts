@@ -62,7 +62,7 @@ export class TimerWriter implements TimerStatements {
   constructor(tx: OpenTransaction, definitions: Schedulable, table: TimerTable | undefined, applied?: TimerWrite[]) {
     this.#tx = tx;
     this.#definitions = definitions;
-    // Under the rules of 0.12, a machine without events has no timers.
+    // Under rules version 0, a machine without events has no timers.
     this.#table = definitions.events.size > 0 || tx.rules.version >= 1 ? table : undefined;
     this.#applied = applied;
   }

@@ -1,5 +1,5 @@
-// Two kinds of older release write to a table after its upgrade, in spite of `guardUpgradedTables`: one that runs on
-// memoir 0.12, and one that differs from the newer release only in the upgrade. Only the program knows whether an
+// Two kinds of older release write to a table after its upgrade, in spite of `guardUpgradedTables`: one whose memoir
+// lacks that guard, and one that differs from the newer release only in the upgrade. Only the program knows whether an
 // upgrade may run twice, so the newer release then refuses the log until it has another upgrade that reads the table.
 
 import { unconvertedReaders } from '../../codecs/evolution/schema-readers.js';

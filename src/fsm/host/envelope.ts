@@ -33,7 +33,7 @@ export interface Activate {
   readonly lineage: string;
   /** The start offsets, by name, of node-local subscriptions that this release turns into replicated ones. */
   readonly positions?: Readonly<Record<string, number>>;
-  /** The `RULES` that a node needs to apply this entry. Absent if those of version 0.7 are enough. */
+  /** The `RULES` that a node needs to apply this entry. Absent if version 1 of the protocol is enough. */
   readonly rules?: number;
   /** A digest of the release's `checksum`, for the state. It needs rules 2. */
   readonly checksum?: number;
@@ -61,9 +61,9 @@ export interface Check {
   /** The indexes of the entries, each as the difference from the one before. */
   readonly steps: readonly number[];
   readonly digests: readonly number[];
-  /** The sum of digests of those entries that omit the answers. Absent up to version 0.9. */
+  /** The sum of digests of those entries that omit the answers. Absent in entries of memoir 0.9 and earlier. */
   readonly sum?: number;
-  /** Replaces both while the comparison leaves out error texts. Absent if it is the same, and up to version 0.10. */
+  /** Replaces both while the comparison leaves out error texts. Absent if it is the same, and in entries up to 0.10. */
   readonly withoutTexts?: { readonly digests: readonly number[]; readonly sum: number };
   /** The members no longer need the entries up to this index, which belong to earlier releases. */
   readonly obsolete: number;

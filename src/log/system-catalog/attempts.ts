@@ -1,6 +1,6 @@
 import type { CatalogWriter, Sequences } from './sequences.js';
 
-/** Outside the state hash, so that the nodes of a cluster agree with those of version 0.10, which record nothing. */
+/** Outside the state hash: memoir 0.10 has stored the hashes of the same entries without these marks. */
 export const ATTEMPT_PREFIX = 'memoir.dependency.attempt.';
 
 /** Stored by index. */
@@ -10,7 +10,7 @@ const OVERLAPS = ['none', 'joined', 'overtaken', 'shared'] as const;
 export interface AttemptMark {
   /** The number of such processes in a row. A mark with 0 is unused. */
   readonly count: number;
-  /** This version writes `none`. Version 0.11 writes the others if the delivery did not run alone. */
+  /** Always written as `none`. Marks of memoir 0.11 have the others if the delivery did not run alone. */
   readonly overlap: (typeof OVERLAPS)[number];
 }
 
@@ -24,7 +24,7 @@ export function markOf(count: number): AttemptMark {
   return { count, overlap: 'none' };
 }
 
-/** The crashes that count against a delivery. Version 0.11 counts without limit while it cannot tell their cause. */
+/** The crashes that count against a delivery. A mark with an overlap also counts those of an unknown cause. */
 export function crashesOf({ count, overlap }: AttemptMark): number {
   return overlap === 'none' ? count : 1;
 }

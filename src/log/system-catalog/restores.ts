@@ -1,7 +1,7 @@
 import { rootOf } from '../lineage.js';
 import type { CatalogWriter, Sequences } from './sequences.js';
 
-/** Outside the state hash, so that the nodes of a cluster agree with those of version 0.8, which record nothing. */
+/** Outside the state hash: memoir 0.8 has stored the hashes of the same entries without these records. */
 export const RESTORE_PREFIX = 'memoir.dependency.restored.';
 
 /**

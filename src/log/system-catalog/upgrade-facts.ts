@@ -76,7 +76,7 @@ export function noteLateWrite(metadata: Metadata, upgraded: UpgradedTable, offse
   for (const name of lateFacts(upgraded)) metadata.setSequence(name, offset);
 }
 
-/** Version 0.12 expects both. */
+/** The format has both facts or neither, and some of its readers rely on that. */
 function lateFacts({ upgrade, table }: UpgradedTable): readonly string[] {
   return [tableFact('firstLate', upgrade, table), tableFact('lastLate', upgrade, table)];
 }

@@ -52,7 +52,7 @@ function checkFromLog(check: Check, isReader: boolean): Skipped | undefined {
   const { differences, skipped } = runStepsNow(compareProjection(check));
   const [first] = differences;
   if (first === undefined) return skipped;
-  // Version 0.7 does not record which projections an erasure has edited instead of folding them again.
+  // A log of memoir 0.7 does not record which projections an erasure has edited instead of folding them again.
   if (erasureOffset(check.source.metadata.sequences) !== undefined) {
     const why = `whose table ${first.table.name} differs from a new fold, because of an erasure or a fault`;
     return skippedProjection(check.definition.name, 'Erased', `${why}: \`rebuild\` corrects it`);
@@ -62,7 +62,7 @@ function checkFromLog(check: Check, isReader: boolean): Skipped | undefined {
   throw differenceError(check, first);
 }
 
-/** Clusters and version 0.7 let a projection fold the logged rows of those that it reads, which is no defect. */
+/** In clusters and in logs of memoir 0.7, a projection folds the logged rows of those that it reads: no defect. */
 function checkWithLoggedRows(check: Check): Skipped | undefined {
   const replayed = runStepsNow(refoldLog(check, () => undefined));
   const [first] = runStepsNow(differencesFrom(check, replayed));

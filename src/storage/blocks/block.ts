@@ -34,7 +34,7 @@ export interface BlockHeader {
   readonly timeline?: string | undefined;
   /**
    * The block store's `databaseId`, and the timeline on which it was read. The id is valid only on that timeline,
-   * because memoir 0.4 copies this field to new blocks even after the log has moved to another database.
+   * because blocks of memoir 0.4 repeat this field even after the log has moved to another database.
    */
   readonly database?: { readonly id: string; readonly timeline: string } | undefined;
   /** The block store's `declaredCopy` at the time when the log was marked as a copy. */

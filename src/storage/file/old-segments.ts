@@ -53,7 +53,7 @@ export class OldSegments {
     this.#indexes?.onAppend();
   }
 
-  /** Records "retain everything" in new segments, and in the oldest one, which is all that memoir 0.2 checks. */
+  /** Records "retain everything" in new segments, and in the oldest one, so that the record needs no append. */
   async markKept(): Promise<void> {
     const { host, dir } = this.#settings;
     const [oldest, ...others] = this.#list.all;

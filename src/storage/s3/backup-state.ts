@@ -50,7 +50,7 @@ export interface Chain {
   readonly schemas: Readonly<Record<string, BlobRef>>;
   /** Each generation includes the chain up to its own head. */
   readonly generations: readonly Generation[];
-  /** The releases of the store's set. Stored inline, since memoir 0.7 would delete a separate blob as garbage. */
+  /** The releases of the store's set. Stored inline, not as a blob. */
   readonly releases?: SetReleases;
 }
 

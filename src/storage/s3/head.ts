@@ -22,7 +22,7 @@ import { unknownOutcomeError } from './retries.js';
 const HEAD = 'head.json.gz';
 const FORMAT = 1;
 
-/** The stored `takeoverMs` of a claim that only an operator can end. Versions up to 0.12 also wait that long. */
+/** The stored `takeoverMs` of a claim that only an operator can end. As a duration, it never ends either. */
 export const MANUAL_TAKEOVER_MS = Number.MAX_SAFE_INTEGER;
 
 /** Names the only program that may acknowledge writes. */
@@ -45,7 +45,7 @@ interface Head extends Omit<BackupState, keyof Catalog> {
   /** Counts commits. Heads with the same number differ only in their claims. */
   readonly sequence: number;
   readonly catalog: BlobRef;
-  /** Valid only if its `sequence` equals the head's, since memoir 0.7 copies a stale claim into its own commits. */
+  /** Valid only if its `sequence` equals the head's, since a commit of memoir 0.7 can repeat a stale claim. */
   readonly claim?: StoredClaim & { readonly sequence: number };
 }
 

@@ -32,7 +32,7 @@ export type ClusterAction =
       readonly action: 'restore';
       readonly backup: string;
       readonly dryRun?: boolean;
-      /** False restores only the state of a folder. Default: true, but false on a node of memoir 0.12. */
+      /** False restores only the state of a folder. If it is absent, the node's own default applies. */
       readonly keepHistory?: boolean;
       readonly force?: boolean;
     };

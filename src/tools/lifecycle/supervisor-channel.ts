@@ -14,9 +14,9 @@ export type ServerMessage =
       readonly lineage: string | undefined;
       /** The server has filled an empty folder from its backup. */
       readonly isDownloaded: boolean;
-      /** Without this, a supervisor of 0.12 sends no `ping`. */
+      /** Without this, a supervisor may send no `ping`. */
       readonly answersPings: true;
-      /** Without this, a supervisor of 0.12 takes every 503 for a refusal, even without `REFUSED_HEADER`. */
+      /** Without this, a supervisor may take every 503 for a refusal, even without `REFUSED_HEADER`. */
       readonly marksRefusals: true;
     }
   | { readonly kind: 'pong'; readonly isRewriting: boolean }

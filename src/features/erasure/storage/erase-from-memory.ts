@@ -50,7 +50,7 @@ export function* eraseFromMemory(parts: ErasureParts, redactor: Redactor, offset
 /** Applies a batch to a replica. If it is that of an erasure, erases the same values there. @throws `LineageChanged` */
 export function applyToReplica(parts: ErasureParts, batch: AnyBatch, apply: () => void): void {
   const plan = erasesOf(batch)?.old as ErasurePlan | undefined;
-  // The plan of memoir 0.12 has no `eraseIn`, and replaces texts in ways that this version cannot repeat.
+  // A plan without `eraseIn` has replaced texts in ways that this code cannot repeat.
   if (plan?.eraseIn === undefined) {
     refuseMissedErasure(parts, batch);
     return apply();

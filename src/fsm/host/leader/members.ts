@@ -45,7 +45,7 @@ export interface Acknowledgement {
   readonly notReady?: string;
   readonly activation?: ActivationStatus | undefined;
   readonly rebuilds?: readonly NodeRebuild[];
-  /** A member with memoir 0.12 asks for no history without this. */
+  /** The protocol lets a member ask for history only if this is set. */
   readonly servesHistory: true;
   readonly judgement: Judgement;
 }

@@ -143,7 +143,7 @@ export interface GivenReleases {
   readonly newest: ReleaseOptions;
   readonly previous: ReleaseOptions | undefined;
   /**
-   * The `previous` of `previous`. An upgrade from memoir 0.12 or earlier takes a release of its own, while a folder or
+   * The `previous` of `previous`. An upgrade from rules version 0 takes a release of its own, while a folder or
    * a log may still have both releases of the old program. A node only catches up through this one.
    */
   readonly superseded: ReleaseOptions | undefined;

@@ -130,7 +130,7 @@ export class LogIndexes implements AsyncIndex {
     for (const [fingerprint, last] of lastOffsetsOfSchemas(written))
       if (this.#indexer.migrated(await this.#log.schemaOf(fingerprint))) lastMigrated = Math.max(lastMigrated, last);
     await saveUpTo(migrated, Math.min(lastMigrated, this.#log.head));
-    // memoir 0.4 does not write the index by table, so that index may have to catch up.
+    // A log that memoir 0.4 has written lacks the index by table, so that index may have to catch up.
     await saveUpTo(tables, written.headOfRuns);
   }
 
@@ -173,7 +173,7 @@ export class LogIndexes implements AsyncIndex {
     };
     const { written, tables: ofTables } = this.#indexer;
     const migrated = this.#indexer.allMigrated();
-    // Nest the index by table under the prefix of `written`: memoir 0.4 deletes unknown runs anywhere else.
+    // The format nests the index by table under the prefix of `written`.
     const tables = indexOf(ofTables, `${written.id}/${ofTables.id}`);
     this.#indexes = {
       content,

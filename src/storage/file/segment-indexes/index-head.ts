@@ -54,10 +54,7 @@ export interface StoredHead extends IndexHead {
   readonly keysVersion: number;
 }
 
-/**
- * Encodes the trailer, which stores the keys version. memoir 0.4 ignores it, and drops it when it extends the file. The
- * version cannot go in the head, because 0.4 overwrites the head in place, in its own layout, during an erasure.
- */
+/** Encodes the trailer, which stores the keys version. A file that memoir 0.4 has written or extended has none. */
 export function encodeTrailer(keysVersion: number): Uint8Array {
   const to = new ByteWriter();
   writeUint32(to, keysVersion);

@@ -82,7 +82,7 @@ export class ClusterRebuilds {
     return this.#parts.rebuilds;
   }
 
-  /** Makes the handler of an entry fail if it reads a stale table. In entries of 0.12, it can catch that error. */
+  /** Makes the handler of an entry fail if it reads a stale table. Under rules version 0, it can catch the error. */
   guarded<P extends readonly unknown[], A>(handler: (...args: P) => A): (...args: P) => A {
     const { settings, projectionGuard, rebuilds } = this.#parts;
     if (!rebuilds.hasStale || settings.rules.version < 1) return handler;
@@ -161,7 +161,7 @@ export class ClusterRebuilds {
     return batch;
   }
 
-  /** False while nodes of 0.12, which never repair, may still run the release. */
+  /** False under rules version 0, whose release may still run on nodes that never repair. */
   get #repairs(): boolean {
     return this.#parts.settings.rules.version >= 1;
   }

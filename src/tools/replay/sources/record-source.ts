@@ -35,7 +35,7 @@ export class RecordSource implements CommandSource {
     if (batch.meta['code'] === 'HiddenFieldRemoved') return { name, reason: 'unread' };
     const { validity, input: validated } = command.validate(version, input);
     const { partialUser = false, direct = false, checksum } = storedRecordOf(batch.meta)!;
-    // Under the rules of 0.12, a call without an id has no user.
+    // Under rules version 0, a call without an id has no user.
     const lacksUser = direct && !record.id.startsWith(PLAIN_ID_PREFIX);
     const { index = 0, term = 0 } = entryOf(batch) ?? {};
     const execute: Rerun['execute'] = (tx) =>

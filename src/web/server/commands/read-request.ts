@@ -7,7 +7,7 @@ import { readInputDigests } from '../releases/read-definitions.js';
 /** The longest id of a command or a client. */
 export const ID_LENGTH_MAX = 128;
 
-/** Clients of memoir 0.12 and older send a `lineage`, which has no effect. */
+/** The protocol allows a `lineage`, which has no effect. */
 const REQUEST_FIELDS = ['client', 'confirmed', 'user', 'lineage', 'definitions', 'commands'] as const;
 const COMMAND_FIELDS = ['id', 'sequence', 'name', 'version', 'input', 'age'] as const;
 
