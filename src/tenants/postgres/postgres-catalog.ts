@@ -2,7 +2,7 @@ import { parseJson } from '../../codecs/values/parse-json.js';
 import type { LogPlan } from '../../log/byte-log.js';
 import { platform } from '../../platform/platform.js';
 import type { Row } from '../../storage/postgres/postgres-client.js';
-import { SYNC_COMMIT } from '../../storage/postgres/postgres-tables.js';
+import { SYNC_COMMIT } from '../../log/stored/sync-commit.js';
 import type { Catalog, Claim, Elsewhere, Forwarding, PollRequest, PollResult, ReleaseRecords } from '../catalog.js';
 import type { JobRecords, StoreCopies } from '../fleet/fleet-types.js';
 import { WAKE_AHEAD_MS } from '../resident-store.js';
