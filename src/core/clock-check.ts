@@ -31,6 +31,4 @@ export class ClockCheck implements Listener {
   reset(): void {
     this.#reported = -Infinity;
   }
-
-  end(): void {}
 }

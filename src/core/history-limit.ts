@@ -36,7 +36,7 @@ let unreadBytes = 0;
 export function limitHistory(parts: LimitedParts): void {
   const limit = new HistoryLimit(parts);
   parts.retention.checkHeap = () => limit.check();
-  parts.feed.add({ deliver: () => undefined, reset: () => undefined, end: () => limits.delete(limit) });
+  parts.feed.add({ end: () => limits.delete(limit) });
 }
 
 class HistoryLimit {

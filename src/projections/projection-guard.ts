@@ -56,7 +56,7 @@ export class ProjectionGuard {
     if (projector === undefined) return;
     projector.findStale = (tx, rebuilt) => this.#staleIn(tx, rebuilt);
     hooks.set('checkTable', 'projections', (tx, table) => this.#checkRead(tx, table));
-    feed.add({ deliver: (batch) => this.#addOwnBatch(batch), reset() {}, end() {} });
+    feed.add({ deliver: (batch) => this.#addOwnBatch(batch) });
     this.reset();
   }
 

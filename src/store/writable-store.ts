@@ -255,7 +255,8 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
 
   /** A synchronous store cannot wait for a repair, and a nested call must fail at once. */
   get #mustWait(): boolean {
-    const { rebuilds, transactions } = this.#parts;
+    const { projector, rebuilds, transactions } = this.#parts;
+    if (projector === undefined) return false;
     return rebuilds.held.isHolding && this.#writer.isAsync === true && !transactions.isRunning;
   }
 

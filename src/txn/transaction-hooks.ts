@@ -54,6 +54,7 @@ export class TransactionHooks<Tx> {
   /** Runs last, also after an error, except in a dry run. May commit other transactions. */
   readonly afterTransaction: (() => void) | undefined;
   readonly #owners = new Map<SinglePoint, string>();
+  readonly #places: { readonly point: ListPoint; hook?: unknown }[] = [];
 
   /** Sets, replaces or clears a single hook. @throws `Defect` if another feature has ever set this point */
   set<P extends SinglePoint>(point: P, feature: string, hook: this[P]): void {
@@ -65,7 +66,16 @@ export class TransactionHooks<Tx> {
 
   /** Adds a hook to the end of a list. */
   add<P extends ListPoint>(point: P, hook: NonNullable<TransactionHooks<Tx>[P]>[number]): void {
-    this[point] = [...(this[point] ?? []), hook] as this[P];
+    this.reserve(point, hook)();
+  }
+
+  /** Reserves the end of a list for a hook. Returns a function that adds it there, ahead of those added meanwhile. */
+  reserve<P extends ListPoint>(point: P, hook: NonNullable<TransactionHooks<Tx>[P]>[number]): () => void {
+    const index = this.#places.push({ point }) - 1;
+    return () => {
+      this.#places[index] = { point, hook };
+      this[point] = this.#places.flatMap((place) => (place.point === point ? (place.hook ?? []) : [])) as never;
+    };
   }
 }
 

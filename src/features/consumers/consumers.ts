@@ -27,7 +27,7 @@ interface ConsumersParts {
 export class Consumers {
   readonly #parts: ConsumersParts;
   /** The consumers that can make writers wait. */
-  readonly #blocking = new Set<Consumer>();
+  readonly blocking = new Set<Consumer>();
   /** Resolve the writers that wait for a consumer. */
   readonly #pendingWriters: (() => void)[] = [];
 
@@ -55,23 +55,23 @@ export class Consumers {
     consumer.onEnd(() => calls.stop());
     consumer.onEnd(feed.add(consumer));
     consumer.onEnd(subscribers.add('consume', label, () => consumer.offset));
-    consumer.onEnd(() => this.#blocking.delete(consumer));
+    consumer.onEnd(() => this.blocking.delete(consumer));
     // Wait a microtask, because a failing consumer closes before it reports its error.
     if (onEnd !== undefined) consumer.onEnd(() => void Promise.resolve().then(() => onEnd(failure)));
-    if (consumer.blocks) this.#blocking.add(consumer);
+    if (consumer.blocks) this.blocking.add(consumer);
     detached(() => consumer.pump());
     return consumer;
   }
 
   /** True while a consumer with the policy `block` makes writers wait. */
   get isFull(): boolean {
-    for (const consumer of this.#blocking) if (consumer.isFull) return true;
+    for (const consumer of this.blocking) if (consumer.isFull) return true;
     return false;
   }
 
   /** Releases all waiting writers, because the store is closing. */
   stopBlocking(): void {
-    this.#blocking.clear();
+    this.blocking.clear();
     for (const wake of this.#pendingWriters.splice(0)) wake();
   }
 

@@ -1,6 +1,7 @@
 import type { ConsumerPosition, PositionStore, ReadableLog } from '../../log/byte-log.js';
 import type { StoreParts } from '../../core/store-parts.js';
 import { noConsumerError, noStartError, unsavedChangeError } from './consumer-errors.js';
+import type { LogAppender } from '../../txn/commit/log-appender.js';
 import {
   holdLimitOf,
   type ConsumerClaim,
@@ -23,6 +24,8 @@ export class NamedConsumers implements ConsumerRegistry {
   /** Undefined until the store is open, and once it is being closed: then nothing is written. */
   #saver: PositionSaver | undefined;
   #closed: Promise<void> | undefined;
+  /** Set it to make the appends of the log wait until a new name is stored. */
+  appender: Pick<LogAppender, 'barrier'> | undefined;
 
   private constructor(storage: PositionStore, loaded: readonly ConsumerPosition[]) {
     this.#storage = storage;
@@ -45,12 +48,20 @@ export class NamedConsumers implements ConsumerRegistry {
   /** Call before batches are recovered, so that retention keeps those that are needed. */
   attach(parts: StoreParts): void {
     this.#parts = parts;
-    for (const position of this.#loaded) this.#consumers.set(position.name, new NamedConsumer(parts, position));
-    // Apply the limits in the trim itself: a synchronous store may not reach the event loop between transactions.
-    parts.retention.onTrim.add(() => {
-      for (const consumer of this.#consumers.values()) if (consumer.applyLimits()) this.#saver?.saveLater();
-    });
+    for (const position of this.#loaded) this.#add(position.name, new NamedConsumer(parts, position));
   }
+
+  /** The first consumer connects this registry to the commits. */
+  #add(name: string, consumer: NamedConsumer): void {
+    this.#consumers.set(name, consumer);
+    // Apply the limits in the trim itself: a synchronous store may not reach the event loop between transactions.
+    this.#parts!.retention.onTrim.add(this.#applyLimits);
+    if (this.appender !== undefined) this.appender.barrier ??= () => this.whenNamesStored();
+  }
+
+  readonly #applyLimits = (): void => {
+    for (const consumer of this.#consumers.values()) if (consumer.applyLimits()) this.#saver?.saveLater();
+  };
 
   /** Call once the store is open. @param isSync whether it appends to the log before `transact` returns */
   start(isSync = false): void {
@@ -66,7 +77,7 @@ export class NamedConsumers implements ConsumerRegistry {
       stamp = log.stamp();
       if (this.#consumers.size > 0) this.#saver?.saveSoon();
     };
-    feed.add({ deliver: () => undefined, end: () => undefined, reset });
+    feed.add({ reset });
   }
 
   list(): readonly ConsumerPosition[] {
@@ -106,7 +117,7 @@ export class NamedConsumers implements ConsumerRegistry {
   /** Stores a copy of a position that is maintained elsewhere, so that it pins batches here and is listed. */
   mirror(position: Omit<ConsumerPosition, keyof HoldLimit>, limit = holdLimitOf(this.#parts!)): void {
     const known = this.#consumers.get(position.name);
-    this.#consumers.set(position.name, new NamedConsumer(this.#parts!, { ...position, ...limit }));
+    this.#add(position.name, new NamedConsumer(this.#parts!, { ...position, ...limit }));
     known?.remove();
     this.#saver?.saveLater();
   }
@@ -145,7 +156,7 @@ export class NamedConsumers implements ConsumerRegistry {
     const consumer = known ?? new NamedConsumer(parts, { name, lineage: parts.log.lineage, offset, ...limit });
     consumer.begin(limit);
     consumer.hasAfter = hasAfter;
-    this.#consumers.set(name, consumer);
+    this.#add(name, consumer);
     // Save a new consumer before the next commit. If a crash lost it, it could restart at the head and skip batches.
     if (known === undefined) this.#saver?.saveBeforeCommits();
     // Save again later: the reader has not set its checkpoint yet, so a synchronous save has missed it.

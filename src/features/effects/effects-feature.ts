@@ -1,6 +1,7 @@
 import type { Erasures } from '../../log/erasure/erasures.js';
 import type { StoreParts } from '../../core/store-parts.js';
 import type { StoredMetadata } from '../encoding/stored-metadata.js';
+import type { EventSettings } from '../events/events-feature.js';
 import type { EnvironmentSettings } from './environment.js';
 import { markMissedEvents, type EffectReleases, type NewerEffects } from './missed-events.js';
 import { OutboxReader } from './outbox-reader.js';
@@ -23,7 +24,9 @@ interface ReleaseSettings {
   readonly releases: EffectReleases | undefined;
 }
 
-type Needed = StoreParts & { readonly settings: EffectSettings & EnvironmentSettings & ReleaseSettings };
+type Needed = StoreParts & {
+  readonly settings: EffectSettings & EnvironmentSettings & EventSettings & ReleaseSettings;
+};
 export type EffectParts = Needed & Outboxes & { readonly erasures: Erasures; readonly metadata: StoredMetadata };
 
 /** Makes each transaction store the deliveries for its events in the outbox. */
@@ -31,10 +34,8 @@ export function addEffects({ settings, log, metadata, feed, views, transactions 
   const { outbox, releases, environment } = settings;
   if (!settings.importing) {
     if (outbox !== undefined) transactions.hooks.add('storeEvents', (tx, changes) => outbox.record(tx, changes));
-    transactions.hooks.add('stamp', (tx) => {
-      const { events } = tx;
-      if (events !== undefined && releases !== undefined) markMissedEvents(tx, events, releases);
-    });
+    if (settings.events.size > 0 && releases !== undefined)
+      transactions.hooks.add('stamp', (tx) => tx.events && markMissedEvents(tx, tx.events, releases));
   }
   const newerEffects = (): NewerEffects => releases?.newerEffects() ?? new Map();
   return { outbox: outbox && new OutboxReader({ outbox, log, metadata, environment, feed, views, newerEffects }) };

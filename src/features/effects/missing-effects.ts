@@ -61,10 +61,6 @@ class MissingEffectWatch implements Listener {
     void this.#check();
   }
 
-  deliver(): void {}
-
-  reset(): void {}
-
   end(): void {
     this.#cancel();
   }

@@ -60,7 +60,7 @@ export class OutboxControl implements StoreEffects {
     const { lineage } = reader;
     if (options.from === 'restore') await this.#discardRestored(effect, former);
     const deliver = (batch: AnyBatch): void => this.#warnOfDropped(effect, former, batch);
-    const stopListening = options.from === 'latest' ? feed.add({ deliver, reset() {}, end() {} }) : undefined;
+    const stopListening = options.from === 'latest' ? feed.add({ deliver }) : undefined;
     await writer.commit(effect, () => ({ kind: 'resume', lineage, from })).finally(stopListening);
   }
 

@@ -95,10 +95,6 @@ export class OutboxReader implements Listener {
     this.#content = undefined;
   }
 
-  end(): void {
-    // Nothing to release: a closed store can still be read.
-  }
-
   queueOf(effect: string): DeliveryQueue {
     const { queues } = this.#current;
     return getOrInsert(queues, effect, () => new DeliveryQueue());

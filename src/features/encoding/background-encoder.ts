@@ -33,10 +33,6 @@ export class BackgroundEncoder implements Listener {
     void detached(() => this.#run());
   }
 
-  reset(): void {
-    // The log has discarded the segment that was being encoded.
-  }
-
   end(): void {
     // Stop encoding: a closed log does not grow, and the work would delay what the program does next.
     this.#isClosed = true;

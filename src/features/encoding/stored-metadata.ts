@@ -80,6 +80,8 @@ export class StoredMetadata extends StoreMetadata {
   /** The prefixes of the streams that are part of the state. */
   streamPrefixes: readonly string[] = [];
   readonly #durable: StoredMetadata | undefined;
+  /** The features that have not started yet: see `whenStored`. */
+  readonly #unused = new Set<{ readonly prefix: string; readonly start: () => void }>();
 
   /** @param durable set if this instance includes pending batches: the durable metadata, which has the older ids */
   constructor(idWindow: number, hasHash = false, durable?: StoredMetadata) {
@@ -100,6 +102,16 @@ export class StoredMetadata extends StoreMetadata {
     this.jumps.startAfter(this.head, log);
   }
 
+  /** Calls `start` once, as soon as a loaded state or a batch of any process has a sequence with this prefix. */
+  whenStored(prefix: string, start: () => void): void {
+    this.#unused.add({ prefix, start });
+    for (const name of this.lastValues.keys()) this.#startFeatures(name);
+  }
+
+  #startFeatures(sequence: string): void {
+    for (const one of this.#unused) if (sequence.startsWith(one.prefix) && this.#unused.delete(one)) one.start();
+  }
+
   /** Replaces all metadata. `ids` may have more transaction ids than the deduplication window keeps. */
   reset({ head, sequences, streams, ids, newest, rows, unknown }: MetadataStart): void {
     this.partial.clear();
@@ -115,6 +127,7 @@ export class StoredMetadata extends StoreMetadata {
     this.newest = newest;
     this.head = head;
     this.lastValues = new Map(sequences);
+    for (const name of sequences.keys()) this.#startFeatures(name);
     this.#sequencesCaptured = false;
     this.heads.reset(streams);
     if (this.hash === undefined || rows === undefined) return;
@@ -270,6 +283,7 @@ export class StoredMetadata extends StoreMetadata {
     if (this.hash !== undefined && isHashedSequence(name))
       this.hash.replace('sequence', before === undefined ? undefined : [name, before], [name, last]);
     this.lastValues.set(name, last);
+    if (before === undefined) this.#startFeatures(name);
     if (isSetting(name)) this.#useSettings([...this.settings, [name, last]]);
   }
 

@@ -1,3 +1,4 @@
+import { STATE_PREFIX } from '../../log/system-catalog/streams.js';
 import type { Erasures } from '../../log/erasure/erasures.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';
 import { StateCache } from './decider-states/state-cache.js';
@@ -46,6 +47,8 @@ export function addEvents(parts: Needed): EventStreams {
   hooks.set('checkExpectation', 'events', (expected) => checkStreamExpectation(expected, context));
   hooks.set('openEvents', 'events', (tx) => new TransactionEvents(tx, context));
   if (streamState.hasTables) hooks.add('storeEvents', (tx, changes) => streamState.record(tx, changes));
-  hooks.add('stamp', (tx) => streamState.recordPrefixes(tx));
+  const startRecording = hooks.reserve('stamp', (tx) => streamState.recordPrefixes(tx));
+  if (streamState.hasTables) startRecording();
+  else pending.whenStored(STATE_PREFIX, startRecording);
   return { openStream, pendingEvents, streamState, checkSkipped, deciderStates };
 }

@@ -28,7 +28,7 @@ export function addMemoryBudget(parts: BudgetParts): void {
     const stateBytes = stateBytesOf(parts);
     if (stateBytes >= LOADED_BYTES_MIN) budget.charge(parts, stateBytes);
   };
-  feed.add({ deliver: () => undefined, reset: onLoaded, end: () => budget.stores.delete(parts) });
+  feed.add({ reset: onLoaded, end: () => budget.stores.delete(parts) });
 }
 
 function registerUses({ retained: { usage }, reconstruction, metadata, settings }: BudgetParts): void {

@@ -137,10 +137,6 @@ export class StateReconstruction implements Listener {
     this.#keep([]);
   }
 
-  end(): void {
-    // Keep the caches: a closed store can still be read.
-  }
-
   #keep(ranges: readonly ReplayedRange[]): void {
     this.#ranges = ranges;
     if (ranges.length > 0) return;

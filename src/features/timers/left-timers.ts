@@ -3,7 +3,6 @@
 
 import { TIMERS_TABLE } from '../../codecs/schema/table-roles.js';
 import type { StoreParts } from '../../core/store-parts.js';
-import type { AnyBatch } from '../../log/batch.js';
 import type { Listener } from '../../log/memory/feed.js';
 import type { EventDefinitions } from '../events/emitted-events.js';
 import { LEFT_PREFIX } from '../events/stored-event.js';
@@ -36,6 +35,8 @@ export class LeftTimers implements Listener {
   readonly #parked = new ExpiringTable(TIMERS_TABLE, PARKED_INDEX);
   /** The keys of the timers that `take` has not returned yet. Undefined until the next search. */
   #keys: string[] | undefined;
+  /** Set by the first search for keys: until then, no batch can outdate them. */
+  deliver?: NonNullable<Listener['deliver']>;
 
   constructor(parts: LeftTimerParts) {
     this.#parts = parts;
@@ -57,18 +58,13 @@ export class LeftTimers implements Listener {
     return this.#ownKeys().splice(0, limit);
   }
 
-  deliver({ meta }: AnyBatch): void {
-    if ('parkedTimer' in meta) this.reset();
-  }
-
   reset(): void {
     this.#keys = undefined;
   }
 
-  end(): void {}
-
   #ownKeys(): string[] {
     const { settings } = this.#parts;
+    this.deliver ??= ({ meta }) => 'parkedTimer' in meta && this.reset();
     this.#keys ??= this.#search().flatMap((row) => (hasDefinitionsFor(row, settings) ? row.timerKey : []));
     return this.#keys;
   }

@@ -3,7 +3,8 @@
 
 import { TIMER_KEY, TIMERS_TABLE } from '../../codecs/schema/table-roles.js';
 import { withUnknownFields } from '../../codecs/values/unknown-fields.js';
-import { lastTimerSerial } from '../../log/system-catalog/timers.js';
+import type { Listener } from '../../log/memory/feed.js';
+import { lastTimerSerial, TIMERS_SEQUENCE } from '../../log/system-catalog/timers.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import type { StoredMetadata } from '../encoding/stored-metadata.js';
 import type { TimerParts } from './timers-feature.js';
@@ -37,6 +38,8 @@ export function reportStrandedTimers(parts: StrandedTimerParts): void {
     isReported = true;
     settings.onError(new MemoirError('EventUnknown', message, { reason: 'TimersStranded' }));
   };
-  feed.add({ deliver: check, reset: check, end: () => undefined });
+  const listener: Listener = { reset: check };
+  feed.add(listener);
+  metadata.whenStored(TIMERS_SEQUENCE, () => (listener.deliver = check));
   check();
 }

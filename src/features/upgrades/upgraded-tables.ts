@@ -4,10 +4,12 @@
 
 import { rootIdentityOf } from '../../codecs/schema-history/resolved-definition.js';
 import { hasName, type SchemaRecord } from '../../codecs/schema-history/schema-history.js';
+import type { Listener } from '../../log/memory/feed.js';
 import type { Sequences } from '../../log/system-catalog/sequences.js';
 import {
   recordGuarded,
   recordLateWrite,
+  UPGRADE_FACT_PREFIX,
   upgradedTables,
   upgradeRelease,
   type UpgradedTable,
@@ -29,16 +31,21 @@ interface GuardedTable {
 }
 
 export function guardUpgradedTables(parts: UpgradeParts): void {
-  const { transactions, feed, settings } = parts;
+  const { transactions, feed, settings, pending } = parts;
   if (settings.machine !== undefined || settings.releases === undefined) return;
   let guarded: readonly GuardedTable[] | undefined;
   const forget = (): void => void (guarded = undefined);
-  feed.add({ deliver: ({ meta }) => meta['upgrade'] !== undefined && forget(), reset: forget, end() {} });
-  transactions.hooks.add('stamp', (tx) => {
+  const listener: Listener = { reset: forget };
+  feed.add(listener);
+  const startGuarding = transactions.hooks.reserve('stamp', (tx) => {
     // The first batch of a log may record upgrades, too.
     if (tx.offset === 1) return;
     guarded ??= guardedTables(parts, tx.storedSequences);
     if (guarded.length > 0) checkWrites(tx, guarded);
+  });
+  pending.whenStored(UPGRADE_FACT_PREFIX, () => {
+    listener.deliver = ({ meta }) => meta['upgrade'] !== undefined && forget();
+    startGuarding();
   });
 }
 

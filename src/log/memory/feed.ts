@@ -9,12 +9,12 @@ import type { Subscribers } from '../streams/subscribers.js';
  * writer's async context, so it must start background work with `detached`.
  */
 export interface Listener {
-  /** Called once per batch, in the order of the log. */
-  deliver(batch: AnyBatch): void;
+  /** Called once per batch, in the order of the log. A listener that sets it later keeps its place among the others. */
+  deliver?(batch: AnyBatch): void;
   /** Called when the store closes. */
-  end(): void;
+  end?(): void;
   /** Called when the log's content has been replaced; the next batch follows its new head. */
-  reset(): void;
+  reset?(): void;
 }
 
 /**
@@ -110,7 +110,7 @@ export class Feed {
     this.#delivered = this.#log.head;
     this.#draining = true;
     for (const listener of Array.from(this.#listeners))
-      if (this.#listeners.has(listener)) this.#call(() => listener.reset());
+      if (this.#listeners.has(listener)) this.#call(() => listener.reset?.());
     this.#draining = false;
     this.drain();
   }
@@ -125,14 +125,14 @@ export class Feed {
     this.#iterated = undefined;
     for (const listener of Array.from(this.#listeners)) {
       // A listener can close the store again, or remove others.
-      if (this.#listeners.delete(listener)) this.#call(() => listener.end());
+      if (this.#listeners.delete(listener)) this.#call(() => listener.end?.());
     }
   }
 
   /** As `#call`, without a closure for each batch. */
   #deliver(listener: Listener, batch: AnyBatch): void {
     try {
-      listener.deliver(batch);
+      listener.deliver?.(batch);
     } catch (error) {
       this.#onError(error);
     }

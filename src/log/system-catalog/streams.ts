@@ -1,6 +1,6 @@
 import { entriesUnder, valueIn, type AnySequences, type CatalogWriter, type Sequences } from './sequences.js';
 
-const STATE_PREFIX = 'memoir.setting.streams.';
+export const STATE_PREFIX = 'memoir.setting.streams.';
 const FORGOTTEN = 'memoir.forgotten-streams';
 
 /** The prefixes of the streams that are part of the state. */

@@ -58,7 +58,7 @@ export class HiddenStates {
     // Nodes find state at different times, and must write equal batches.
     if (settings.machine !== undefined) return;
     const load = (batch?: AnyBatch): void => this.#load(batch);
-    feed.add({ deliver: (batch) => batch.sequences && load(batch), reset: load, end() {} });
+    feed.add({ deliver: (batch) => batch.sequences && load(batch), reset: load });
     transactions.hooks.add('stamp', (tx) => {
       if (this.#due.size > 0) for (const entry of this.#due) tx.setSequence(...entry);
     });

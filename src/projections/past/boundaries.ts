@@ -67,10 +67,6 @@ export class Boundaries implements Listener {
     this.#known = undefined;
   }
 
-  end(): void {
-    // A closed store can still be read.
-  }
-
   #find(): ReadonlyMap<string, number> {
     const { projector, metadata, log } = this.#parts;
     const erased = incompleteRanges(metadata.sequences);

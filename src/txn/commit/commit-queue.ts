@@ -23,7 +23,6 @@ import type { MemoryLog } from '../../log/memory/memory-log.js';
 import { timeLimitFor } from '../../log/stored/time-limit.js';
 import type { Retention } from '../../engine/history/retention.js';
 import type { StoreMetadata } from '../metadata/store-metadata.js';
-import { withoutOldValues } from '../metadata/erases.js';
 import { generateId } from '../metadata/generated-id.js';
 import {
   abortedError,
@@ -35,11 +34,10 @@ import {
 } from './commit-errors.js';
 import { CommitWaiters } from './commit-waiters.js';
 import { CommitCounts, type Committer } from './committer.js';
-import { encodeBatch, encodingError, sizeLimitOf } from './encode-batch.js';
+import { bodyOf, encodingError } from './encode-batch.js';
 import type { LogAppender } from './log-appender.js';
 import type { HeadConfirmation, LogSharing } from './log-sharing.js';
-import { nextGroup, type PendingBatch as Pending } from './pending-batch.js';
-import { PendingSize } from './pending-size.js';
+import { nextGroup, PendingSize, type PendingBatch as Pending } from './pending-batch.js';
 
 export interface CommitQueueParts {
   /** Appends to the stored log. */
@@ -159,7 +157,7 @@ export class CommitQueue implements Committer {
 
   prepare(batch: AnyBatch): void {
     const format = this.#parts.written(batch);
-    const body = encodeBatch(withoutOldValues(batch), format, sizeLimitOf(batch, this.#parts.appender.caps));
+    const body = bodyOf(batch, format, this.#parts.appender.caps);
     this.#prepared = { body, format, isAppended: this.#appendSync(batch, body, format) };
   }
 

@@ -5,15 +5,18 @@ import { erasesOf } from '../../log/erasure/erasure-batch.js';
 import type { BatchFormat } from '../../log/format/batch-schema.js';
 import { projectionStatus } from '../../log/system-catalog/projection-versions.js';
 import { MemoirError } from '../../platform/errors.js';
+import { withoutOldValues } from '../metadata/erases.js';
 
 /**
- * The size limit for a batch. The higher limit applies to a rebuild, recognized by its `meta.projection` and recorded
- * version, and to an erasure, which can rewrite all rows of a rebuilt projection.
+ * The body that a log stores for a batch. The higher size limit applies to a rebuild, recognized by `meta.projection`
+ * and its recorded version, and to an erasure, which can rewrite all rows of a rebuilt projection. Both set a sequence.
  */
-export function sizeLimitOf(batch: AnyBatch, { bodyBytesMax, rebuildBytesMax }: LogCaps): number {
+export function bodyOf(batch: AnyBatch, format: BatchFormat, { bodyBytesMax, rebuildBytesMax }: LogCaps): Uint8Array {
+  if (batch.sequences === undefined) return encodeBatch(batch, format, bodyBytesMax);
   const name = batch.meta['projection'];
   const isRebuild = typeof name === 'string' && projectionStatus(batch.sequences, name) === 'current';
-  return isRebuild || erasesOf(batch) !== undefined ? (rebuildBytesMax ?? bodyBytesMax) : bodyBytesMax;
+  const limit = isRebuild || erasesOf(batch) !== undefined ? (rebuildBytesMax ?? bodyBytesMax) : bodyBytesMax;
+  return encodeBatch(withoutOldValues(batch), format, limit);
 }
 
 /** @param limit the most bytes that the log accepts @throws `BatchTooLarge` */

@@ -3,13 +3,6 @@ import { offsetOfBody } from '../../log/format/frame.js';
 import { messageOf } from '../../platform/error-message.js';
 import { MemoirError } from '../../platform/errors.js';
 
-export interface AppenderOptions {
-  /** Whether to append synchronously, which the log must then support. */
-  readonly isSync?: boolean;
-  /** Returns a promise while something else must be stored before the next asynchronous append. */
-  readonly barrier?: () => Promise<unknown> | undefined;
-}
-
 export const NO_FILES: RewrittenFiles = { rewritten: [], removed: [] };
 
 /**
@@ -20,24 +13,25 @@ export const NO_FILES: RewrittenFiles = { rewritten: [], removed: [] };
  */
 export class LogAppender {
   readonly caps: LogCaps;
+  /** Returns a promise while something else must be stored before the next asynchronous append. */
+  barrier: (() => Promise<unknown> | undefined) | undefined;
   readonly #log: ByteLog;
   readonly #isSync: boolean;
-  readonly #barrier: AppenderOptions['barrier'];
   /** The rewrite that is waiting for its batch. */
   #next: { readonly offset: number; readonly rewrite: LogRewrite } | undefined;
   /** The files of the last rewrite. */
   #files = NO_FILES;
 
-  constructor(log: ByteLog, { isSync = false, barrier }: AppenderOptions = {}) {
+  /** @param isSync whether to append synchronously, which the log must then support */
+  constructor(log: ByteLog, isSync = false) {
     this.caps = log.caps;
     this.#log = log;
     this.#isSync = isSync;
-    this.#barrier = barrier;
   }
 
   /** As in `ByteLog`. */
   append(bodies: readonly Uint8Array[], schema: WrittenSchema, isAlone: boolean): Promise<void> {
-    const barrier = this.#barrier?.();
+    const barrier = this.barrier?.();
     if (barrier !== undefined) return barrier.then(() => this.append(bodies, schema, isAlone));
     const next = this.#next;
     const at = next === undefined ? -1 : bodies.findIndex((body) => offsetOfBody(body) === next.offset);

@@ -80,6 +80,18 @@ describe('the hooks of transactions', () => {
     expect(calls).toEqual([...start, ...body, ...completion, 'stamp 1', 'stamp 2', 'checkState', 'afterTransaction']);
   });
 
+  it('run in their reserved place, once they are started', () => {
+    const { transactions } = coreParts();
+    const calls: string[] = [];
+    const start = transactions.hooks.reserve('stamp', () => calls.push('reserved'));
+    transactions.hooks.add('stamp', () => calls.push('added'));
+    transactions.run(write, NO_OPTIONS);
+    expect(calls.splice(0)).toEqual(['added']);
+    start();
+    transactions.run(() => undefined, { evenEmpty: true });
+    expect(calls).toEqual(['reserved', 'added']);
+  });
+
   it('run in a dry run, except those that commit or label a batch', () => {
     const { transactions, calls } = recording();
     transactions.dryRun(write, NO_OPTIONS);

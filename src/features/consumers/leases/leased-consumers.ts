@@ -69,7 +69,7 @@ export class LeasedConsumers implements ConsumerRegistry, StoredFollowers {
       this.#history.reset();
       this.#savedRestore = this.#save();
     };
-    feed.add({ deliver: () => undefined, end: () => this.#stop(), reset });
+    feed.add({ end: () => this.#stop(), reset });
   }
 
   /** Call when the store is open. Keeps the records up to date until it closes. */

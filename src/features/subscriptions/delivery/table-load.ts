@@ -36,8 +36,6 @@ export class TableLoad {
       deliver: (batch) => {
         if (tablesOutdatedBy(parts, batch).some((table) => this.#remaining.includes(table))) this.close();
       },
-      reset: () => undefined,
-      end: () => undefined,
     });
     retention.onTrim.add(this.#limitPin);
   }

@@ -62,10 +62,6 @@ export class ErasureCapture implements Listener {
     this.#sendable = this.#parts.parts.log.head;
   }
 
-  end(): void {
-    // A closed store still delivers its remaining batches.
-  }
-
   /** The changes that replace those of a stored batch, if any. */
   changesOf(stored: AnyBatch): readonly AnyChange[] | undefined {
     const { parts } = this.#parts;

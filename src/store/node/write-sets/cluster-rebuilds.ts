@@ -33,7 +33,7 @@ export class ClusterRebuilds {
     if (parts.settings.rebuild !== 'online') return;
     const defer = (): void => parts.rebuilds.defer(this.#stale);
     parts.projectionGuard.activate();
-    parts.feed.add({ deliver() {}, reset: defer, end() {} });
+    parts.feed.add({ reset: defer });
     defer();
   }
 

@@ -86,7 +86,7 @@ export class WriteSets {
     const { writeSet, result } = this.#dryRun(body, proposer.at, { ...labels.meta, ...proposer.meta });
     let applied: AnyBatch | undefined;
     // Capture the batch from the feed: with a small `keep`, it may be evicted before the proposal resolves.
-    const stopListening = feed.add({ deliver: (batch) => void (applied ??= batch), reset() {}, end() {} });
+    const stopListening = feed.add({ deliver: (batch) => void (applied ??= batch) });
     try {
       await proposer.propose(await encodeWriteSet(this.#parts, writeSet));
       return { ...batchForCaller(applied!, settings.development), result };
