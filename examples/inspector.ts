@@ -40,6 +40,8 @@ function trade(shop: Shop, n: number): void {
   const order = Math.floor(n / 3);
   const customer = CUSTOMERS[(order * 5) % CUSTOMERS.length]!;
   const at = new Date(shop.lastBatch()!.at);
+  // An order is missing if its batch was undone.
+  const has = (earlier: number): boolean => shop.read((db) => db.orders.has(idOf(earlier)));
   if (n % 3 === 0) {
     const total = 10 + ((order * 37) % 190) + 0.5;
     const row = { id: idOf(order), customer, state: 'placed', total, placed: at } as const;
@@ -47,16 +49,16 @@ function trade(shop: Shop, n: number): void {
     shop.transact((tx) => tx.orders.insert({ ...row, address, note: NOTES[order % NOTES.length] }), {
       meta: { actor: customer },
     });
-  } else if (n % 3 === 1 && order >= 2)
+  } else if (n % 3 === 1 && has(order - 2))
     shop.transact((tx) => tx.orders.update(idOf(order - 2), { state: 'paid' }), { meta: { actor: 'bank' } });
-  else if (order >= 9)
+  else if (n % 3 === 2 && has(order - 9))
     shop.transact(
       (tx) => {
         const id = idOf(order - 9);
         tx.orders.update(id, { state: 'sent' });
         const stock = tx.stock.getOrThrow(['paris', order % 5]);
         tx.stock.put({ ...stock, count: stock.count - 1 });
-        tx.emit('Sent', { order: id });
+        tx.emit('Sent', { order: id }, { stream: `order-${id}` });
       },
       { meta: { actor: 'warehouse' } },
     );
