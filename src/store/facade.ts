@@ -12,6 +12,7 @@ export {
   type FactOf,
 } from '../features/events/decider.js';
 export { isCodecEvent } from '../codecs/definitions/event.js';
+export type { AnyStream } from '../features/events/stream-state/state-stream.js';
 export type { OldEvents } from '../features/events/old-events.js';
 export { nodeReleaseOf } from '../codecs/schema-history/schema-history.js';
 export type { MergeOptions, MergePreview } from '../features/merge/merge-types.js';

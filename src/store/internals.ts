@@ -27,6 +27,7 @@ import type { AnyRowChange } from '../engine/history/row-history.js';
 import type { OffsetRange } from '../log/history/archive.js';
 import type { AnyBatch, ChangeKind } from '../log/batch.js';
 import type { CurrentSchema } from '../codecs/evolution/current-schema.js';
+import type { NotedProjection } from '../codecs/schema/writer-note.js';
 import type { NameTrace } from '../codecs/schema-history/trace-name.js';
 import type { RunAfterRebuilds } from '../projections/rebuild-queues.js';
 import type { FullParts } from './full-parts.js';
@@ -72,6 +73,8 @@ export interface PastReads {
   checkChanges?(table: string): void;
   /** @throws `RebuildFailed` if the error is that of a stale table whose build has failed. A store of 0.12 lacks it. */
   checkRebuild?(error: unknown): void;
+  /** The last position of each event stream, once no erasure is running. A store of 0.12 lacks it. */
+  streamHeads?(): Promise<ReadonlyMap<string, number>>;
   timeline(query: (view: never) => unknown, options: TimelineOptions): Observable<TimelinePoint<unknown>>;
 }
 
@@ -163,6 +166,8 @@ export interface StoreSetup {
   readonly checkEnvironment: () => void;
   /** Only for a node's store: true once it runs another state machine, so that this setup is out of date. */
   readonly isReplaced?: () => boolean;
+  /** The store's projections. With `storedDefinitions`, those of the log's writer. A store of 0.12 lacks it. */
+  readonly projections?: () => readonly NotedProjection[];
   /** Undefined for a store without a schema history. */
   trace(kind: 'tables' | 'events', name: string, field?: string): NameTrace | undefined;
 }

@@ -1,7 +1,7 @@
 // Projections, commands and `repeats` are no part of the schema history. So each writer's note carries on what a
 // later release has to know about them.
 
-import type { WriterNote } from '../schema/writer-note.js';
+import type { NotedProjection, WriterNote } from '../schema/writer-note.js';
 import { identitiesNamed } from './drop-names.js';
 import type { Definitions, FoldingProjection } from './release-recorder.js';
 import type { Releases } from './releases.js';
@@ -50,9 +50,21 @@ export function writerNoteOf(releases: Releases): WriterNote | undefined {
       ...(derived.length > 0 && { derived: derived.sort() }),
       ...(folds.length > 0 && { folds: folds.sort(([a], [b]) => (a < b ? -1 : 1)) }),
       ...(builtWithout.length > 0 && { builtWithout: builtWithout.sort(([a], [b]) => (a < b ? -1 : 1)) }),
+      ...(projections.length > 0 && { projections: notedProjections(projections) }),
       ...(allRepeats.length > 0 && { repeats: allRepeats }),
     }
   );
+}
+
+/** Everything is sorted, so that the order of the definitions does not change the note. */
+export function notedProjections(projections: readonly FoldingProjection[]): readonly NotedProjection[] {
+  const noted = projections.map(({ name, tables, sources, events }) => ({
+    name,
+    tables: [...tables.keys()].sort(),
+    sources: [...sources.keys()].sort(),
+    events: [...events.keys()].sort(),
+  }));
+  return noted.sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
 /** True if a release with the same `repeats` and commands has opened the log. Undefined if the log does not say. */

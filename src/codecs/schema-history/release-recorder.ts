@@ -24,11 +24,13 @@ import { getOrInsert } from '../../platform/collections/maps.js';
 
 export type Definition = (RowSchema | TableSchema) & { readonly aliases?: readonly string[] };
 
-/** A projection, with the names of the event types that it folds. */
+/** A projection, with the names of its tables, its source tables, and the event types that it folds. */
 export interface FoldingProjection {
   readonly name: string;
   readonly version: number;
   readonly keepRows: boolean;
+  readonly tables: ReadonlyMap<string, unknown>;
+  readonly sources: ReadonlyMap<string, unknown>;
   readonly events: ReadonlyMap<string, unknown>;
 }
 

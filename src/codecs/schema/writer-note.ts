@@ -16,9 +16,19 @@ export interface WriterNote {
   readonly folds?: readonly (readonly [projection: string, version: number, events: readonly string[]])[];
   /** For such a projection: the retired fields of events that its rows were built without, if there are any. */
   readonly builtWithout?: readonly (readonly [projection: string, version: number, fields: readonly string[]])[];
+  /** Its projections, for tools that read the log without the program. */
+  readonly projections?: readonly NotedProjection[];
   /** The names in `repeats`, for this release and each earlier one that had others. */
   readonly repeats?: readonly (readonly string[])[];
   readonly steps?: readonly RecordedSteps[] | undefined;
+}
+
+/** A projection, with the names of the tables that it writes, and of the tables and event types that it reads. */
+export interface NotedProjection {
+  readonly name: string;
+  readonly tables: readonly string[];
+  readonly sources: readonly string[];
+  readonly events: readonly string[];
 }
 
 /** The `migrate` steps of a table or an event type. */
@@ -64,6 +74,8 @@ export function writerNoteFromJson(text: string | undefined): WriterNote | undef
   const codecs = t.array(t.type({ kind, root: t.string, path: t.string, name: t.string }));
   const steps = t.array(t.type({ kind, root: t.string, digests: texts }));
   const folds = t.array(t.tuple([t.string, t.number, texts]));
-  const optional = t.partial({ codecs, steps, derived: texts, folds, builtWithout: folds, repeats: t.array(texts) });
+  const projections = t.array(t.type({ name: t.string, tables: texts, sources: texts, events: texts }));
+  const repeats = t.array(texts);
+  const optional = t.partial({ codecs, steps, derived: texts, folds, builtWithout: folds, projections, repeats });
   return t.intersection([t.type({ constraints, upgrades: texts }), optional]).is(data) ? data : undefined;
 }

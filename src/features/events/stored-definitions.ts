@@ -132,6 +132,10 @@ function fromSchemas(
   };
 }
 
+export function hasStoredTables(tables: Tables): boolean {
+  return Object.values(tables).some((one) => storedTables.has(one));
+}
+
 /** Rejects tables from `storedDefinitions`. @throws `DefinitionInvalid` */
 export function refuseStoredTables(tables: Tables): void {
   const stored = Object.entries(tables).find(([, one]) => storedTables.has(one));

@@ -39,6 +39,12 @@ export interface TableInfo {
   /** The fields of the primary key. */
   readonly key: readonly string[];
   readonly isSystem?: true;
+  /** For a derived table: its projection, with the tables and the event types that it reads. */
+  readonly projection?: {
+    readonly name: string;
+    readonly sources: readonly string[];
+    readonly events: readonly string[];
+  };
   /** The indexes besides the primary key, each with the parts that it orders rows by. */
   readonly indexes: readonly { readonly name: string; readonly order: readonly string[]; readonly partial: boolean }[];
 }
@@ -48,6 +54,7 @@ export interface Bounds {
   readonly lineage: string;
   readonly head: number;
   readonly floor: number;
+  readonly lastErasure: number;
   /** True if the store takes no more batches. */
   readonly isClosed?: boolean;
 }
@@ -159,6 +166,13 @@ export interface BatchAnswer extends BatchLine {
   readonly command?: Shown;
 }
 
+/** An event in the list of its stream. */
+export interface StreamEventLine extends Pick<BatchLine, 'offset' | 'at'> {
+  readonly position: number;
+  readonly type: string;
+  readonly data: Shown;
+}
+
 /** The first state for which a condition holds, or where the search goes on. */
 export interface FindAnswer {
   readonly found?: number;
@@ -264,6 +278,9 @@ export interface Answers {
   readonly value: TextAnswer;
   readonly batches: BatchesAnswer;
   readonly batch: BatchAnswer;
+  /** Its `size` counts the current streams, at any offset. */
+  readonly streams: RowsAnswer;
+  readonly events: { readonly items: readonly StreamEventLine[]; readonly next?: number };
   readonly find: FindAnswer;
   readonly query: QueryAnswer;
   readonly sql: SqlAnswer;

@@ -47,7 +47,7 @@ export type Answer<N extends keyof Answers> = (
 ) => Answers[N] | Promise<Answers[N]>;
 
 export function boundsOf(source: Source): Bounds {
-  return { lineage: source.lineage, head: source.head, floor: oldestBatch(source) };
+  return { lineage: source.lineage, head: source.head, floor: oldestBatch(source), lastErasure: source.lastErasure };
 }
 
 /** The name of a table that the request is about. */

@@ -11,6 +11,7 @@ import { rowAnswer, valueAnswer } from './answers/row.js';
 import { rowsAnswer } from './answers/rows.js';
 import { seriesAnswer } from './answers/series.js';
 import { sqlAnswer } from './answers/sql.js';
+import { eventsAnswer, streamsAnswer } from './answers/streams.js';
 import { undoAnswer } from './answers/undo.js';
 import type { Answers } from './answers.js';
 import type { Answer, Inspection, RequestContext } from './inspected.js';
@@ -26,6 +27,8 @@ const ANSWERS: { readonly [N in keyof Answers]: Answer<N> } = {
   value: valueAnswer,
   batches: batchesAnswer,
   batch: batchAnswer,
+  streams: streamsAnswer,
+  events: eventsAnswer,
   find: findAnswer,
   query: queryAnswer,
   sql: sqlAnswer,

@@ -1,5 +1,5 @@
 import { runSteps, settled, type ChangeKind, type Explanation, type Meta } from '../../core/facade.js';
-import { internalsOf, PAST, workOnPast, type StoreStats } from '../../store/facade.js';
+import { internalsOf, PAST, workOnPast, type AnyStream, type StoreStats } from '../../store/facade.js';
 
 /** How many batches a search reads between two checks of its time limit. */
 export const BATCHES_AT_ONCE = 64;
@@ -15,7 +15,10 @@ export interface Source {
   readonly head: number;
   readonly floor: number;
   readonly retainedFrom: number;
+  readonly lastErasure: number;
   batch(offset: number): AnyBatch;
+  stream(name: string): AnyStream;
+  streamAsync(name: string): Promise<AnyStream>;
   historyAsync(table: string, key: unknown, range: { readonly from?: number }): Promise<readonly AnyRowChange[]>;
   stats(): StoreStats;
   waitFor(offset: number, options: { readonly signal: AbortSignal }): Promise<void>;

@@ -13,7 +13,7 @@ const FIRST = 3;
 /** The maximum number of changes, and of events, in the answer for one batch. */
 const CHANGES_MAX = 100;
 
-/** The newest batches before an offset that concern a table, an actor or an event type. */
+/** The newest batches between two offsets that concern a table, an actor or an event type. */
 export const batchesAnswer: Answer<'batches'> = async ({ source }, parameters) => {
   const limit = parameters.count('limit', 100, BATCHES_MAX);
   const [table, actor, event] = ['table', 'actor', 'event'].map((name) => parameters.text(name));
@@ -23,11 +23,12 @@ export const batchesAnswer: Answer<'batches'> = async ({ source }, parameters) =
     (event === undefined || events.some(({ type }) => type === event));
   const work = new WorkLimit();
   const batches: BatchLine[] = [];
-  let next = Math.min(source.head + 1, parameters.count('before', Infinity));
+  let next = Math.min(source.head + 1, parameters.count('at', Infinity) + 1, parameters.count('before', Infinity));
   // The program may drop old batches in the meantime.
-  const hasOlder = (): boolean => next > oldestBatch(source);
+  const oldest = (): number => Math.max(oldestBatch(source), parameters.count('after', 0) + 1);
+  const hasOlder = (): boolean => next > oldest();
   while (batches.length < limit && (await work.goOn()) && hasOlder()) {
-    const older = await batchesIn(source, Math.max(oldestBatch(source), next - BATCHES_AT_ONCE), next - 1);
+    const older = await batchesIn(source, Math.max(oldest(), next - BATCHES_AT_ONCE), next - 1);
     for (const batch of older.toReversed()) {
       next = batch.offset;
       if (isWanted(batch) && batches.push(batchLine(batch)) === limit) break;

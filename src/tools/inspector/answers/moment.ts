@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 
 import { MemoirError, systemTable } from '../../../core/facade.js';
-import type { StoreStats } from '../../../store/facade.js';
+import { internalsOf, SETUP, type StoreStats } from '../../../store/facade.js';
 import type { TableInfo } from '../answers.js';
 import { boundsOf, offsetAsked, type Answer } from '../inspected.js';
 import { batchAt, boundaryOf, oldestBatch, readAt, sizesIn, tableIn, type Moment, type Source } from '../source.js';
@@ -10,10 +10,13 @@ import { batchLine } from './batches.js';
 /** The tables with their keys and indexes, and the queries. */
 export const schemaAnswer: Answer<'schema'> = async ({ source, title, canUndo, queries, sql }) => {
   const { tables } = source.stats();
-  const described = Object.entries(tables).map(([name, { indexes }]) => {
+  const projections = internalsOf(source)[SETUP]?.().projections?.() ?? [];
+  const described = Object.entries(tables).map(async ([name, { indexes }]) => {
     // A projection that is not built has to be folded, which takes no time for the first state.
     const offset = boundaryOf(source, name) === Infinity && oldestBatch(source) === 1 ? 0 : source.head;
-    return readAt(source, offset, (moment) => tableInfo(moment, name, Object.keys(indexes)));
+    const info = await readAt(source, offset, (moment) => tableInfo(moment, name, Object.keys(indexes)));
+    const projection = projections.find((one) => one.tables.includes(name));
+    return { ...info, ...(projection !== undefined && { projection }) };
   });
   return {
     title,

@@ -4,7 +4,7 @@ import { BatchPanel } from './screens/batch-panel.js';
 import { ask, Newest } from './client.js';
 import { h } from './dom.js';
 import { showKeys, listenToKeys } from './keys.js';
-import { LogView } from './screens/log-view.js';
+import { logView, streamView } from './screens/log-view.js';
 import { Navigation } from './navigation.js';
 import { hashOf, placeIn, type Place } from './place.js';
 import { QueryView } from './screens/query-view.js';
@@ -70,6 +70,10 @@ class Page implements Screen {
     return place.view === 'table' && place.name === '' ? { ...place, name: first?.name ?? '' } : place;
   }
 
+  get historyId(): string {
+    return `${this.bounds.lineage} ${this.bounds.lastErasure}`;
+  }
+
   get offset(): number {
     const { floor, head } = this.bounds;
     return Math.max(floor - 1, Math.min(head, this.place.at ?? head));
@@ -114,20 +118,24 @@ class Page implements Screen {
 
   #showParts(): void {
     const { view, name, row, batch } = this.place;
-    const shown = `${view} ${name} ${row !== '' ? 'row' : batch !== undefined ? 'batch' : ''}`;
+    const id = JSON.stringify([view, name]);
+    const shown = `${id} ${row !== '' ? 'row' : batch !== undefined ? 'batch' : ''}`;
     if (shown === this.#shown) return;
-    if (!this.#shown.startsWith(`${view} ${name} `)) {
+    if (!this.#shown.startsWith(id)) {
       this.#view?.close?.();
       this.#view = this.#createView(view, name);
+      this.#body.replaceChildren(this.#view.element);
     }
     this.#shown = shown;
+    this.#panel?.element.remove();
     this.#panel = row !== '' ? new RowPanel(this) : batch !== undefined ? new BatchPanel(this) : undefined;
     if (row === '') this.mark([]);
-    this.#body.replaceChildren(this.#view!.element, ...(this.#panel === undefined ? [] : [this.#panel.element]));
+    if (this.#panel !== undefined) this.#body.append(this.#panel.element);
   }
 
   #createView(view: Place['view'], name: string): Part {
-    if (view === 'log') return new LogView(this);
+    if (view === 'log') return logView(this);
+    if (view === 'streams') return name === '' ? new TableView(this, undefined) : streamView(this, name);
     if (view === 'activity') return new ActivityView(this);
     if (view === 'sql') return new SqlView(this);
     if (view === 'query') return new QueryView(this, name);
@@ -171,9 +179,14 @@ class Page implements Screen {
       this.tell('The store has been restored. This is its new state.');
       this.go({ at: undefined, row: '', batch: undefined });
       this.update();
-    } else if (bounds.head !== known.head) {
-      if (offset !== this.offset) this.#remember(offset);
-      this.update();
+    } else if (bounds.lastErasure !== known.lastErasure) this.update();
+    else if (bounds.head !== known.head) {
+      this.#bar.update();
+      this.#moments.refresh(async () => this.#showMoment());
+      this.#panel?.follow?.();
+      if (offset === this.offset) return;
+      this.since = offset;
+      this.#view?.follow?.();
     }
   }
 

@@ -26,10 +26,17 @@ export class Navigation {
   /** Lists the tables and queries of the schema. */
   build(): void {
     const { tables, queries } = this.#screen.schema;
+    const own = tables.filter(({ isSystem }) => !isSystem);
     const groups = {
-      Tables: tables.filter(({ isSystem }) => !isSystem).map(({ name }) => this.#entry('table', name)),
+      Tables: own.filter(({ projection }) => !projection).map(({ name }) => this.#entry('table', name)),
+      'Derived tables': own.filter(({ projection }) => projection).map(({ name }) => this.#entry('table', name)),
       Queries: queries.map((name) => this.#entry('query', name)),
-      Store: [this.#entry('sql', '', 'SQL'), this.#entry('log', '', 'Log'), this.#entry('activity', '', 'Activity')],
+      Store: [
+        this.#entry('sql', '', 'SQL'),
+        this.#entry('log', '', 'Log'),
+        this.#entry('streams', '', 'Streams'),
+        this.#entry('activity', '', 'Activity'),
+      ],
       'System tables': tables.filter(({ isSystem }) => isSystem).map(({ name }) => this.#entry('table', name)),
     };
     this.#entries = Object.values(groups).flat();
@@ -42,7 +49,7 @@ export class Navigation {
   update(): void {
     const { place } = this.#screen;
     for (const { element, view, name } of this.#entries)
-      element.ariaCurrent = String(view === place.view && name === place.name);
+      element.ariaCurrent = String(view === place.view && (name === place.name || view === 'streams'));
   }
 
   /** Shows the sizes of the tables, and which have changed. */

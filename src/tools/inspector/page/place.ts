@@ -1,7 +1,7 @@
 /** What the page shows. It is kept in the address, so that a reload, a bookmark or the back button brings it back. */
 export interface Place {
-  readonly view: 'table' | 'query' | 'sql' | 'log' | 'activity';
-  /** The table or query. */
+  readonly view: 'table' | 'query' | 'sql' | 'log' | 'streams' | 'activity';
+  /** The table, query or stream. */
   readonly name: string;
   /** The offset whose state is shown; undefined for the newest, as it changes. */
   readonly at: number | undefined;
@@ -14,7 +14,7 @@ export interface Place {
   readonly sql: string;
   /** True if the count of the table, or the result of the statement, is drawn through time. */
   readonly chart: boolean;
-  /** The log: only batches of this table, actor and event type. */
+  /** The log: only batches of this table, actor and event type. The type also filters a stream. */
   readonly table: string;
   readonly actor: string;
   readonly event: string;
@@ -27,7 +27,8 @@ export function placeIn(hash: string): Place {
   const search = new URLSearchParams(hash.slice(1));
   const text = (name: string): string => search.get(name) ?? '';
   const count = (name: string): number | undefined => (/^\d+$/.test(text(name)) ? Number(text(name)) : undefined);
-  const view = (['query', 'sql', 'log', 'activity'] as const).find((name) => name === text('view')) ?? 'table';
+  const view =
+    (['query', 'sql', 'log', 'streams', 'activity'] as const).find((name) => name === text('view')) ?? 'table';
   return {
     view,
     name: text('name'),

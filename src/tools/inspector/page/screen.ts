@@ -6,6 +6,8 @@ export interface Screen {
   readonly place: Place;
   readonly schema: Schema;
   readonly bounds: Bounds;
+  /** Changes with a restore or an erasure, after which nothing that was loaded may stay. */
+  readonly historyId: string;
   /** The offset whose state is shown. */
   readonly offset: number;
   /**
@@ -24,11 +26,16 @@ export interface Screen {
   mark(offsets: readonly number[]): void;
 }
 
-/** A part of the page. */
+/**
+ * A part of the page. Only the user interrupts or replaces anything. New batches wait for running loads
+ * (`Newest.refresh`) and clicks (`whenReleased`), and then change only the nodes that differ (`draw`).
+ */
 export interface Part {
   readonly element: HTMLElement;
-  /** Called whenever the place or the moment has changed. */
+  /** Called when the place or `historyId` has changed. */
   update(): void;
+  /** Called when new batches may have changed what the part shows. */
+  follow?(): void;
   /** Called when the part is replaced. */
   close?(): void;
 }

@@ -155,6 +155,45 @@ describe('the page', () => {
     await see(page, '1 to 4 of 4 rows');
   });
 
+  it('removes erased values from the log and the open batch, also at a past moment', async () => {
+    const store = createStore({ tables: { notes: table(t.strict({ id: t.string }), { primaryKey: 'id' }) } });
+    for (const id of ['t0000', 't0001', 't0002']) store.transact((tx) => tx.notes.insert({ id }));
+    const page = await visit((await serve(inspector(store))).url);
+    await page.getByRole('slider').press('ArrowLeft');
+    await page.getByRole('button', { name: 'Log' }).click();
+    await page.locator('.batches li', { hasText: 't0001' }).first().click();
+    await page.getByRole('complementary').getByText('t0001').first().waitFor();
+    await store.erase({ table: 'notes', key: 't0001' });
+    await page.locator('body', { hasNotText: 't0001' }).waitFor();
+  });
+
+  it('keeps a scrolled log in place if more batches arrive than it adds, and offers the newer ones', async () => {
+    const { page, store } = await open();
+    const write = () => {
+      for (let i = 0; i < 150; i++) store.transact((tx) => tx.tasks.update('t0000', { priority: i + 1 }));
+    };
+    const first = (offset: number) => page.locator(`.batches li:first-child[data-key="${offset}"]`).waitFor();
+    await page.getByRole('button', { name: 'Log' }).click();
+    await first(3);
+    write();
+    await first(153);
+    await page.locator('.batches li').last().scrollIntoViewIfNeeded();
+    write();
+    await page.getByRole('button', { name: 'Newer batches' }).waitFor();
+    await first(153);
+    await page.getByRole('button', { name: 'Newer batches' }).click();
+    await first(303);
+  });
+
+  it('keeps the focus on a row that moves', async () => {
+    const { page, store } = await open();
+    await page.getByRole('button', { name: 'title' }).click();
+    await page.getByRole('button', { name: 'title ↑' }).waitFor();
+    await rowOf(page, 't0010').focus();
+    store.transact((tx) => tx.tasks.update('t0010', { title: '!' }));
+    await page.locator('tbody tr:first-child:focus', { hasText: 't0010' }).waitFor();
+  });
+
   it('has the log, the activity and long values', async () => {
     const { page } = await open();
     await page.getByRole('button', { name: 'Log' }).click();

@@ -1,6 +1,7 @@
 import type { ActivityAnswer } from '../../answers.js';
 import { ask, Newest } from '../client.js';
 import { countOf, formatBytes, formatNumber, h, link, sparkline } from '../dom.js';
+import { draw, keyed } from '../draw.js';
 import type { Part, Screen } from '../screen.js';
 import { textNodes } from '../values.js';
 
@@ -44,7 +45,8 @@ export class ActivityView implements Part {
       `${table}.${index}`,
       `${formatNumber(done)} of ${formatNumber(of)}`,
     ]);
-    this.element.replaceChildren(
+    draw(
+      this.element,
       ...this.#sizes(activity),
       ...list(
         'Subscribers',
@@ -139,10 +141,9 @@ function list(
   const heading = (name: string, i: number): HTMLElement =>
     h('th', { scope: 'col', className: rows.some((row) => typeof row[i] === 'number') ? 'number' : '' }, name);
   const head = h('tr', {}, ...columns.map(heading));
-  return [
-    h('h2', {}, title),
-    h('table', {}, h('thead', {}, head), h('tbody', {}, ...rows.map((row) => h('tr', {}, ...row.map(cell))))),
-  ];
+  const lines = rows.map((row) => h('tr', {}, ...row.map(cell)));
+  const body = h('tbody', {}, ...lines.map((line) => keyed(line.cells[0]!.textContent, line)));
+  return [h('h2', {}, title), keyed(title, h('table', {}, h('thead', {}, head), body))];
 }
 
 function formatAge(ms: number): string {

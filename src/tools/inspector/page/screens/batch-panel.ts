@@ -9,7 +9,7 @@ export class BatchPanel implements Part {
   readonly element = h('aside', { ariaLabel: 'Batch' });
   readonly #screen: Screen;
   readonly #loads: Newest;
-  #shown: number | undefined;
+  #shown = '';
 
   constructor(screen: Screen) {
     this.#screen = screen;
@@ -18,11 +18,12 @@ export class BatchPanel implements Part {
 
   update(): void {
     const { batch } = this.#screen.place;
-    // Batches are immutable, so do not reload the one that is shown.
-    if (batch === undefined || batch === this.#shown) return;
+    // Only an erasure or a restore changes a batch, so do not reload the one that is shown.
+    const shown = `${batch} ${this.#screen.historyId}`;
+    if (batch === undefined || shown === this.#shown) return;
     this.#loads.run(async () => {
       this.#show(await ask('batch', { at: batch }));
-      this.#shown = batch;
+      this.#shown = shown;
     });
   }
 

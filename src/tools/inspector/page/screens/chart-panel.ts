@@ -42,12 +42,12 @@ export class ChartPanel implements Part {
   }
 
   update(): void {
-    const { place, bounds, offset } = this.#screen;
+    const { place, historyId, offset } = this.#screen;
     const subject = place.chart ? this.#subject() : undefined;
     this.toggle.ariaPressed = String(place.chart);
     this.element.hidden = subject === undefined;
     this.#chart.moveTo(offset);
-    const drawn = JSON.stringify([subject, bounds.lineage]);
+    const drawn = JSON.stringify([subject, historyId]);
     if (drawn === this.#drawn) return;
     this.#drawn = drawn;
     if (subject === undefined) this.close();
@@ -84,6 +84,7 @@ export class ChartPanel implements Part {
       if ('problem' in answer) return answer.problem.split('\n')[0]!;
       points.push(...answer.points);
       this.#chart.show(points);
+      this.#chart.moveTo(this.#screen.offset);
       if (answer.builtAt !== undefined) beginning = `A projection cannot be read before batch ${answer.builtAt}. `;
       if (answer.next === undefined) return beginning + describe(points, answer.every);
       ({ next } = answer);

@@ -1,5 +1,6 @@
 import { ask, Newest } from '../client.js';
 import { countOf, h } from '../dom.js';
+import { draw } from '../draw.js';
 import { RowGrid } from './row-grid.js';
 import type { Part, Screen } from '../screen.js';
 import { valueNode } from '../values.js';
@@ -28,16 +29,22 @@ export class QueryView implements Part {
   }
 
   update(): void {
-    this.#loads.run(async () => {
-      const { rows, value, length } = await ask('query', { name: this.#name, at: this.#screen.at });
-      this.#grid.element.hidden = rows === undefined;
-      if (rows !== undefined)
-        this.#grid.show(
-          rows.map((fields) => ({ key: '', fields })),
-          { empty: 'The query finds nothing at this moment.' },
-        );
-      this.#value.replaceChildren(...(value === undefined ? [] : [valueNode(value)]));
-      this.#status.textContent = rows === undefined ? '' : countOf(length, 'item');
-    });
+    this.#loads.run(() => this.#load());
+  }
+
+  follow(): void {
+    this.#loads.refresh(() => this.#load());
+  }
+
+  async #load(): Promise<void> {
+    const { rows, value, length } = await ask('query', { name: this.#name, at: this.#screen.at });
+    this.#grid.element.hidden = rows === undefined;
+    if (rows !== undefined)
+      this.#grid.show(
+        rows.map((fields) => ({ key: '', fields })),
+        { empty: 'The query finds nothing at this moment.' },
+      );
+    draw(this.#value, ...(value === undefined ? [] : [valueNode(value)]));
+    draw(this.#status, rows === undefined ? '' : countOf(length, 'item'));
   }
 }

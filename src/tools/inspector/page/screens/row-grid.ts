@@ -1,5 +1,6 @@
 import type { Fields, RowLink, Shown, ShownRow } from '../../answers.js';
 import { button, countOf, dim, h } from '../dom.js';
+import { draw, keyed } from '../draw.js';
 import { fieldNode, textNodes } from '../values.js';
 
 /** The maximum number of columns in the grid. Further fields appear only when a row is opened. */
@@ -44,14 +45,11 @@ export class RowGrid {
     }
     const columns = this.#columns.slice(0, COLUMNS_MAX);
     const rest = this.#columns.length - columns.length;
-    const focused = (document.activeElement as HTMLElement | null)?.dataset['key'];
     const body = h('tbody', {}, ...rows.map((row) => this.#row(row, columns, row.key === open)));
     const headings = columns.map((name) => this.#heading(name, order));
     if (rest > 0) headings.push(h('th', { scope: 'col' }, dim(`and ${countOf(rest, 'more column')}`)));
     const table = h('table', {}, h('thead', {}, h('tr', {}, ...headings)), body);
-    this.element.replaceChildren(table, ...(rows.length === 0 ? [h('p', { className: 'empty' }, empty)] : []));
-    if (focused !== undefined)
-      [...table.querySelectorAll<HTMLElement>('[data-key]')].find((one) => one.dataset['key'] === focused)?.focus();
+    draw(this.element, table, ...(rows.length === 0 ? [h('p', { className: 'empty' }, empty)] : []));
   }
 
   #heading(name: string, order: GridState['order']): HTMLElement {
@@ -63,12 +61,8 @@ export class RowGrid {
     cell.classList.toggle('number', this.#isNumeric.get(name) === true);
     if (isSorted) cell.ariaSort = order.reverse ? 'descending' : 'ascending';
     if (sort === undefined) cell.append(...label);
-    else {
-      const heading = button(label, 'Sort', () => sort(name));
-      heading.dataset['key'] = `column ${name}`;
-      cell.append(heading);
-    }
-    return cell;
+    else cell.append(button(label, 'Sort', () => sort(name)));
+    return keyed(name, cell);
   }
 
   #row({ key, fields, changed, links }: ShownRow, columns: readonly string[], isOpen: boolean): HTMLTableRowElement {
@@ -80,10 +74,11 @@ export class RowGrid {
       const cell = h('td', { className: this.#isNumeric.get(name) === true ? 'number' : '' });
       if (value !== undefined) cell.append(fieldNode(name, value, links, follow));
       if (Array.isArray(changed) && changed.includes(name)) cell.classList.add('changed');
-      row.append(cell);
+      row.append(keyed(name, cell));
     }
+    // The rows of a result have no key, but their first column often is one.
+    keyed(key || JSON.stringify(fields[0] ?? ''), row);
     if (open === undefined) return row;
-    row.dataset['key'] = key;
     row.ariaSelected = String(isOpen);
     row.tabIndex = 0;
     row.onclick = ({ target }) => {
@@ -92,7 +87,7 @@ export class RowGrid {
       if (getSelection()?.isCollapsed !== false) open(key);
     };
     row.onkeydown = (event) => {
-      if (event.key === 'Enter' && event.target === row) open(key);
+      if (event.key === 'Enter' && event.target === event.currentTarget) open(key);
     };
     return row;
   }

@@ -1,6 +1,7 @@
 import type { RowAnswer, RowEvent, RowLink, Shown } from '../../answers.js';
 import { ask, Newest } from '../client.js';
 import { dim, formatNumber, h, iconButton, link } from '../dom.js';
+import { draw, keyed } from '../draw.js';
 import { openRow, rowAt, type Part, type Screen } from '../screen.js';
 import { showText } from './text-dialog.js';
 import { changeNodes, fieldNode, keyNodes, metaNodes, textNodes, timeNode } from '../values.js';
@@ -18,18 +19,23 @@ export class RowPanel implements Part {
   }
 
   update(): void {
+    this.#loads.run(() => this.#load());
+  }
+
+  follow(): void {
+    this.#loads.refresh(() => this.#load());
+  }
+
+  async #load(): Promise<void> {
     const { place, at } = this.#screen;
     const row = rowAt(place);
     if (row === undefined) return;
-    this.#loads.run(async () => {
-      const answer = await ask('row', { ...row, at });
-      const { scrollTop } = this.element;
-      this.#show(row, answer);
-      // Keep the scroll position if the same row is shown at another time.
-      this.element.scrollTop = this.#shown === place.row ? scrollTop : 0;
-      this.#shown = place.row;
-      this.#screen.mark(answer.history.map((event) => event.offset));
-    });
+    const answer = await ask('row', { ...row, at });
+    if (!this.element.isConnected) return;
+    this.#show(row, answer);
+    if (this.#shown !== place.row) this.element.scrollTop = 0;
+    this.#shown = place.row;
+    this.#screen.mark(answer.history.map((event) => event.offset));
   }
 
   #show(row: RowKey, { offset, keyParts, fields, links, history, isCut }: RowAnswer): void {
@@ -46,13 +52,18 @@ export class RowPanel implements Part {
         ...this.#showAll(value, { ...row, at: offset, path: String(i) }),
       ),
     ]);
-    this.element.replaceChildren(
+    draw(
+      this.element,
       h('header', {}, title, close),
       values === undefined
         ? h('p', { className: 'empty' }, 'The row does not exist at this moment.')
         : h('dl', {}, ...values),
       h('h3', {}, 'History'),
-      h('ol', { className: 'history' }, ...history.map((event) => this.#event(event, event === current))),
+      h(
+        'ol',
+        { className: 'history' },
+        ...history.map((event) => keyed(event.offset, this.#event(event, event === current))),
+      ),
       ...(isCut ? [dim('It has changed more often. Move in time to see the rest.')] : []),
       ...(history.length === 0 ? [dim('It is older than the log.')] : []),
     );

@@ -1,6 +1,7 @@
 import type { SqlAnswer } from '../../answers.js';
 import { ask, Newest } from '../client.js';
 import { button, countOf, h } from '../dom.js';
+import { draw } from '../draw.js';
 import type { Part, Screen } from '../screen.js';
 import { textNodes } from '../values.js';
 import { ChartPanel } from './chart-panel.js';
@@ -20,6 +21,7 @@ export class SqlView implements Part {
   readonly #screen: Screen;
   readonly #editor = h('textarea', { rows: 4, ariaLabel: 'Statement', spellcheck: false });
   readonly #status = h('span', { className: 'dim', role: 'status' });
+  readonly #refusal = h('pre', { className: 'refusal', role: 'alert' });
   readonly #chart: ChartPanel;
   readonly #loads: Newest;
   #output = note('');
@@ -59,14 +61,20 @@ export class SqlView implements Part {
       this.#editor.value = place.sql;
     }
     this.#chart.update();
-    this.#loads.run(async () => {
-      const text = this.#statement;
-      if (text.trim() === '')
-        return this.#show(note('Write a SELECT, and press Ctrl+Enter. Its result follows the slider.'), '');
-      if (isTooLong(text))
-        return this.#showAnswer({ problem: 'The statement is too long for this page: use "memoir sql".' });
-      this.#showAnswer(await ask('sql', { text, at: this.#screen.at }));
-    });
+    this.#loads.run(() => this.#load());
+  }
+
+  follow(): void {
+    if (this.#statement.trim() !== '') this.#loads.refresh(() => this.#load());
+  }
+
+  async #load(): Promise<void> {
+    const text = this.#statement;
+    if (text.trim() === '')
+      return this.#show(note('Write a SELECT, and press Ctrl+Enter. Its result follows the slider.'), '');
+    if (isTooLong(text))
+      return this.#showAnswer({ problem: 'The statement is too long for this page: use "memoir sql".' });
+    this.#showAnswer(await ask('sql', { text, at: this.#screen.at }));
   }
 
   close(): void {
@@ -87,7 +95,8 @@ export class SqlView implements Part {
   #showAnswer(answer: SqlAnswer): void {
     if ('problem' in answer) {
       const lines = answer.problem.split('\n').flatMap((line) => [...textNodes(line), '\n']);
-      return this.#show(h('pre', { className: 'refusal', role: 'alert' }, ...lines), '');
+      draw(this.#refusal, ...lines);
+      return this.#show(this.#refusal, '');
     }
     const { columns, rows, hasMore } = answer;
     const id = JSON.stringify(columns);
@@ -104,7 +113,7 @@ export class SqlView implements Part {
   #show(output: HTMLElement, status: string): void {
     if (output !== this.#output) this.#output.replaceWith(output);
     this.#output = output;
-    this.#status.textContent = status;
+    draw(this.#status, status);
   }
 }
 

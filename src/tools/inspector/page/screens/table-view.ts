@@ -1,19 +1,22 @@
-import type { RowsAnswer, ShownRow } from '../../answers.js';
+import type { RowsAnswer, ShownRow, TableInfo } from '../../answers.js';
 import { ask, Newest } from '../client.js';
-import { countOf, formatNumber, h } from '../dom.js';
+import { countOf, formatNumber, h, link } from '../dom.js';
+import { draw } from '../draw.js';
 import { ChartPanel } from './chart-panel.js';
 import { RowGrid } from './row-grid.js';
 import { openRow, rowAt, ZONE, type Part, type Screen } from '../screen.js';
+import { textNodes } from '../values.js';
 
 const LIMIT = 100;
 /** A search that takes longer, in ms, shows what it has found so far. */
 const PATIENCE_MS = 300;
 
-/** The rows of a table, filtered, sorted, and page by page. */
+/** The rows of a table, filtered, sorted, and page by page; or the list of event streams, filtered by name. */
 export class TableView implements Part {
   readonly element: HTMLElement;
   readonly #screen: Screen;
-  readonly #table: string;
+  /** Undefined for the list of streams. */
+  readonly #table: string | undefined;
   readonly #filter = h('input', {
     type: 'search',
     placeholder: 'Filter, such as queue = mail and priority >= 5',
@@ -34,31 +37,37 @@ export class TableView implements Part {
   readonly #grid: RowGrid;
   readonly #chart: ChartPanel;
   readonly #loads: Newest;
+  readonly #search = new Newest((error) => this.#screen.fail(error));
   /** Where each page up to the present one begins. */
   #starts: readonly string[] = [''];
   /** Identifies the listing that the pages belong to; with another filter or order, the first page is shown. */
   #listed = '';
   #following = '';
 
-  constructor(screen: Screen, table: string) {
+  constructor(screen: Screen, table: string | undefined) {
     this.#screen = screen;
     this.#table = table;
     this.#loads = new Newest((error) => this.#fail(error));
-    this.#chart = new ChartPanel(screen, () => ({ table, where: screen.place.where, zone: ZONE }));
+    this.#chart = new ChartPanel(screen, () =>
+      table === undefined ? undefined : { table, where: screen.place.where, zone: ZONE },
+    );
     const info = screen.schema.tables.find(({ name }) => name === table);
     const indexes = info?.indexes ?? [];
     this.#grid = new RowGrid({
       keyFields: info?.key ?? [],
-      sort: (field) => this.#sortBy(field),
-      open: (key) => openRow(screen, { table, key }),
+      ...(table !== undefined && { sort: (field) => this.#sortBy(field) }),
+      open: (key) => (table === undefined ? screen.go({ name: key, event: '' }) : openRow(screen, { table, key })),
       follow: (to) => openRow(screen, to),
     });
     this.#filter.onchange = () => screen.go({ where: this.#filter.value.trim() });
-    this.#first.onclick = () => this.#loads.run((isStale) => this.#findFirst(isStale));
+    this.#filter.oninput = () => (this.#first.disabled = this.#filter.value.trim() === '');
+    this.#first.onclick = () => this.#search.run((isStale) => this.#findFirst(isStale));
     this.#order.append(
       h('option', { value: '' }, `by ${info?.key.join(', ') ?? 'key'}`),
       ...indexes.map(({ name, order }) => h('option', { value: name }, `${name}: ${order.join(', ')}`)),
     );
+    this.#first.hidden = this.#chart.toggle.hidden = table === undefined;
+    if (table === undefined) this.#filter.placeholder = this.#filter.title = 'A part of the name';
     this.#order.hidden = indexes.length === 0;
     this.#order.onchange = () => screen.go({ index: this.#order.value, sort: '', reverse: false });
     this.#previous.onclick = () => this.#turn(this.#starts.slice(0, -1));
@@ -67,7 +76,8 @@ export class TableView implements Part {
     const pages = h('footer', {}, this.#status, this.#previous, this.#next);
     this.element = h(
       'section',
-      { className: 'view', ariaLabel: table },
+      { className: 'view', ariaLabel: table ?? 'Streams' },
+      ...(info?.projection === undefined ? [] : [originOf(screen, info.projection)]),
       bar,
       this.#chart.element,
       this.#grid.element,
@@ -87,7 +97,14 @@ export class TableView implements Part {
     this.#loads.run((isStale) => this.#load(isStale));
   }
 
+  follow(): void {
+    // Keep the rows until all new ones are found.
+    this.#loads.refresh((isStale) => this.#load(isStale, Infinity));
+  }
+
   close(): void {
+    this.#loads.cancel();
+    this.#search.cancel();
     this.#chart.close();
   }
 
@@ -103,7 +120,7 @@ export class TableView implements Part {
   }
 
   /** Loads a page, in as many answers as the search needs. */
-  async #load(isStale: () => boolean): Promise<void> {
+  async #load(isStale: () => boolean, patienceMs = PATIENCE_MS): Promise<void> {
     const { place, at, since } = this.#screen;
     const { where, index, sort, reverse } = place;
     const start = this.#starts.at(-1)!;
@@ -127,14 +144,14 @@ export class TableView implements Part {
         beyond,
         limit,
       };
-      const answer: RowsAnswer = await ask('rows', asked);
+      const answer: RowsAnswer = await ask(this.#table === undefined ? 'streams' : 'rows', asked);
       // Abandon a stale load only if it needs more requests, so that dragging the slider still shows each result.
       if (isStale() && answer.next !== undefined && answer.rows.length < limit) return;
       searched += answer.searched;
       rows = sort === '' ? [...rows, ...answer.rows] : merge(rows, answer.rows, reverse);
       after = answer.next;
       const isDone = after === undefined || (sort === '' && rows.length >= LIMIT);
-      if (isDone || performance.now() - begun > PATIENCE_MS) this.#show(rows, answer.size, searched, isDone);
+      if (isDone || performance.now() - begun > patienceMs) this.#show(rows, answer.size, searched, isDone);
       if (!isDone) continue;
       this.#following = sort === '' ? (after ?? '') : rows.length < LIMIT ? '' : rows.at(-1)!.position!;
       this.#next.disabled = this.#following === '';
@@ -149,12 +166,13 @@ export class TableView implements Part {
       ?.indexes.find(({ name }) => name === place.index);
     const sorted = place.sort || indexed?.order[0];
     const open = rowAt(place);
+    const noRows = size === 0 ? 'The table is empty at this moment.' : 'No row fulfils the filter.';
     this.#grid.show(rows, {
       order: sorted === undefined ? undefined : { field: sorted, reverse: place.reverse },
-      open: open?.table === this.#table ? open.key : undefined,
-      empty: size === 0 ? 'The table is empty at this moment.' : isDone ? 'No row fulfils the filter.' : 'Searching …',
+      open: open?.table === this.#table ? open?.key : undefined,
+      empty: !isDone ? 'Searching …' : this.#table === undefined ? 'No streams at this moment.' : noRows,
     });
-    this.#status.textContent = this.#describe(rows.length, size, isDone ? undefined : searched);
+    draw(this.#status, this.#describe(rows.length, size, isDone ? undefined : searched));
     this.#previous.disabled = this.#starts.length === 1;
   }
 
@@ -164,6 +182,7 @@ export class TableView implements Part {
     const before = (this.#starts.length - 1) * LIMIT;
     const range = `${formatNumber(before + 1)} to ${formatNumber(before + found)}`;
     if (searched !== undefined) return `${formatNumber(searched)} of ${countOf(size, 'row')} searched`;
+    if (this.#table === undefined) return found === 0 ? '' : range;
     if (where === '') return found === 0 ? '' : `${range} of ${countOf(size, 'row')}`;
     const isAll = before === 0 && found < LIMIT;
     const all = countOf(size, 'row');
@@ -190,8 +209,9 @@ export class TableView implements Part {
   async #findFirst(isStale: () => boolean): Promise<void> {
     const { where } = this.#screen.place;
     let note = '';
-    for (let from: number | undefined; !isStale();) {
+    for (let from: number | undefined; ;) {
       const { found, next, hasGaps } = await ask('find', { table: this.#table, where, zone: ZONE, from });
+      if (isStale() || where !== this.#screen.place.where) return;
       if (hasGaps) note = ' The search has left out the moments at which this projection was not up to date.';
       if (found !== undefined) {
         if (note !== '') this.#screen.tell(`Found at batch ${formatNumber(found)}.${note}`);
@@ -208,6 +228,21 @@ export class TableView implements Part {
     this.#grid.show([], { empty: error instanceof Error ? error.message : String(error) });
     this.#status.textContent = '';
   }
+}
+
+/** Names the projection of a derived table, with links to its source tables, and to its events in the log. */
+function originOf(screen: Screen, { name, sources, events }: NonNullable<TableInfo['projection']>): HTMLElement {
+  const unfiltered = { name: '', where: '', index: '', sort: '', reverse: false, table: '', actor: '' };
+  const links = [
+    ...sources.map((table) =>
+      link(textNodes(table), 'Open the table', () => screen.go({ ...unfiltered, name: table })),
+    ),
+    ...events.map((event) =>
+      link(textNodes(event), 'Find these events in the log', () => screen.go({ ...unfiltered, view: 'log', event })),
+    ),
+  ];
+  const from = links.flatMap((source, i) => [i === 0 ? ' from ' : ', ', source]);
+  return h('p', { className: 'origin' }, 'Derived by the projection ', h('strong', {}, ...textNodes(name)), ...from);
 }
 
 /** The first rows of both lists, which are sorted by position. */

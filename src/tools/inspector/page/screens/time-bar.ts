@@ -1,6 +1,7 @@
 import type { MomentInfo } from '../../answers.js';
 import { ask } from '../client.js';
 import { button, dim, formatNumber, h, iconButton, link, setIcon } from '../dom.js';
+import { draw } from '../draw.js';
 import type { Part, Screen } from '../screen.js';
 import { metaNodes, summaryNodes, timeNode } from '../values.js';
 
@@ -58,7 +59,7 @@ export class TimeBar implements Part {
     Object.assign(this.#slider, { min: String(floor - 1), max: String(head), disabled: head < floor });
     this.#slider.value = String(offset);
     this.#slider.ariaValueText = `batch ${offset}`;
-    this.#position.replaceChildren(h('strong', {}, `#${formatNumber(offset)}`), dim(` of ${formatNumber(head)}`));
+    draw(this.#position, h('strong', {}, `#${formatNumber(offset)}`), dim(` of ${formatNumber(head)}`));
     this.#newest.ariaPressed = String(place.at === undefined);
     if (place.at === undefined || offset >= head) this.#stop();
   }
@@ -66,13 +67,13 @@ export class TimeBar implements Part {
   /** Shows what the batch of this moment did. */
   show({ batch, offset }: MomentInfo): void {
     if (batch === undefined) {
-      this.#line.replaceChildren(dim(offset === 0 ? 'Before the first batch' : 'The oldest state that is kept'));
+      draw(this.#line, dim(offset === 0 ? 'Before the first batch' : 'The oldest state that is kept'));
       return;
     }
     const open = link('Open batch', 'Show its rows before and after', () =>
       this.#screen.go({ batch: batch.offset, row: '' }),
     );
-    this.#line.replaceChildren(timeNode(batch.at), open, ...metaNodes(batch.meta), ...summaryNodes(batch, true));
+    draw(this.#line, timeNode(batch.at), open, ...metaNodes(batch.meta), ...summaryNodes(batch, true));
   }
 
   /** Marks the batches that changed the open row. */
