@@ -15,6 +15,7 @@ export const commands = {
   answer: command(
     t.strict({ ticket: t.number, text: t.string }),
     (tx, { ticket, text }, { user }) => {
+      if (text.trim() === '') throw new Rejection('Empty', 'an answer needs a text');
       take(tx, ticket, user.id);
       addAnswer(tx, ticket, user.id, text);
     },

@@ -3,6 +3,7 @@ export type {
   Client,
   ClientStatus,
   ConnectOptions,
+  RefusedCommand,
   ServerQueryOptions,
   Synced,
   SyncedHistory,

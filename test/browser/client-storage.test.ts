@@ -115,6 +115,28 @@ it('reports a refusal once its tab has closed without learning of it', async () 
   await expect.poll(() => errors).toMatchObject([{ code: 'RowNotFound' }]);
 });
 
+it('keeps refused commands for all tabs with `keepRefused`, until one of them dismisses each', async () => {
+  const { tabOf, first } = await storedDesk();
+  await first.close();
+  const errors: unknown[] = [];
+  const open = (link?: Link) =>
+    tabOf('ada', link, { keepRefused: true, onError: (error: unknown) => errors.push(error) }).client;
+  const inputsOf = ({ status }: ReturnType<typeof open>) => status.refused.map(({ input }) => input);
+  const writer = open();
+  await expect(writer.run('vote', 'early')).rejects.toMatchObject({ code: 'RowNotFound' });
+  writer.disconnect();
+  writer.run('vote', 'late').catch(ignore);
+  await writer.close();
+  const [sender, other] = [open(), open(offline)];
+  await expect.poll(() => [sender, other].flatMap(inputsOf)).toEqual(['early', 'late', 'early', 'late']);
+  other.dismiss(other.status.refused[0]!.id);
+  await expect.poll(() => inputsOf(sender)).toEqual(['late']);
+  for (const tab of [sender, other]) await tab.close();
+  const last = open(offline);
+  await expect.poll(() => last.status.refused).toMatchObject([{ input: 'late', error: { code: 'RowNotFound' } }]);
+  expect([last.status.waiting, errors]).toEqual([[], []]);
+});
+
 it('sends the commands of all tabs in the order in which they were made, whatever the clock says', async () => {
   const { first, tabOf, store } = await storedDesk();
   first.disconnect();

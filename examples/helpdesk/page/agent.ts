@@ -3,7 +3,7 @@ import { connect } from 'memoir/client';
 import { commands } from '../commands.js';
 import { tables } from '../tables.js';
 
-/** Each agent has a client of their own, as on two computers. Rows and waiting commands survive a reload. */
+/** Each agent has a client of their own, as on two computers. Rows and commands survive a reload. */
 export function connectAs(id: string, company: string) {
   const headers = { 'x-agent': id };
   return connect({
@@ -14,6 +14,7 @@ export function connectAs(id: string, company: string) {
     user: { id },
     headers,
     storage: 'helpdesk',
+    keepRefused: true,
   });
 }
 export type DeskClient = ReturnType<typeof connectAs>;

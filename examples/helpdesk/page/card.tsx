@@ -34,16 +34,23 @@ export const Card = memo(function Card({ ticket, viewer, isWaiting, ...actions }
       </small>
       <h4>{subject}</h4>
       <p>{messages[0]?.text}</p>
-      {isMine && isWriting && (
+      {viewer && isWriting && (
         <form action={send}>
-          <input name="text" aria-label="Your answer" placeholder="Type, then Enter" required autoFocus />
+          <input
+            name="text"
+            aria-label="Your answer"
+            placeholder="Type, then Enter"
+            pattern=".*\S.*"
+            required
+            autoFocus
+          />
         </form>
       )}
       <footer>
         {viewer && status !== 'closed' && agent === null && (
           <button onClick={() => actions.onTake({ ticket: id })}>Take</button>
         )}
-        {isMine && <button onClick={() => setWriting(!isWriting)}>Answer</button>}
+        {(isMine || isWriting) && <button onClick={() => setWriting(!isWriting)}>Answer</button>}
         {isMine && <button onClick={() => actions.onClose({ ticket: id })}>Close</button>}
         {viewer && status === 'closed' && <button onClick={() => actions.onReopen({ ticket: id })}>Reopen</button>}
         {agent !== null && (

@@ -10,7 +10,7 @@ const STATUSES = ['open', 'answered', 'closed'] as const;
 
 /** What one agent sees. */
 export function Desk({ agent, client }: { agent: string; client: DeskClient }) {
-  const { connection, waiting, position } = useStatus(client);
+  const { connection, waiting, refused, position } = useStatus(client);
   const { value: present, isLoading } = useLive(client, board);
   // An answer gets the next number among the messages of its ticket. To show it at once, the client needs them.
   useLive(client, allMessages);
@@ -28,7 +28,8 @@ export function Desk({ agent, client }: { agent: string; client: DeskClient }) {
   const past = usePastBoard(client, offset);
   const errors = [take, answer, close, reopen, past].map((one) => one.error);
   const [dismissed, dismiss] = useState<typeof errors>([]);
-  const error = errors.find((one) => one !== undefined && !dismissed.includes(one));
+  // The client keeps what the server has refused, in `refused`.
+  const error = errors.find((one) => one !== undefined && !(one instanceof Rejection) && !dismissed.includes(one));
 
   return (
     <section aria-label={nameOf(agent)} className={offset === undefined ? connection : 'past'}>
@@ -45,9 +46,17 @@ export function Desk({ agent, client }: { agent: string; client: DeskClient }) {
       </header>
       {error && (
         <p role="alert">
-          {explain(error)} <button onClick={() => dismiss(errors)}>OK</button>
+          {error.message} <button onClick={() => dismiss(errors)}>OK</button>
         </p>
       )}
+      {refused.map(({ id, name, input, error: rejection }) => (
+        <p key={id} role="alert">
+          <span>
+            {explain(rejection)} {name === 'answer' && <q>{(input as { text: string }).text}</q>}
+          </span>
+          <button onClick={() => client.dismiss(id)}>Dismiss</button>
+        </p>
+      ))}
       <div className="board" aria-busy={isLoading}>
         {STATUSES.map((status) => {
           const tickets = (past.tickets ?? present).filter((ticket) => ticket.status === status);
@@ -103,8 +112,8 @@ function usePastBoard(client: DeskClient, at: number | undefined) {
   return past;
 }
 
-function explain(error: Error): string {
-  if (!(error instanceof Rejection) || error.code !== 'Taken') return error.message;
+function explain(error: Rejection): string {
+  if (error.code !== 'Taken') return error.message;
   const { agent, ticket } = error.data as { agent: string; ticket: number };
   return `${nameOf(agent)} took #${ticket} first, so your change was taken back.`;
 }

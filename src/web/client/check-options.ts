@@ -15,6 +15,7 @@ const OPTIONS: Readonly<Record<string, readonly [string, (value: unknown) => boo
   fetch: ['a function', isFunction],
   storage: ['a name', (name) => typeof name === 'string'],
   store: ['a name', (name) => typeof name === 'string' && /^[^\p{Cc}\p{Cs}]+$/u.test(name)],
+  keepRefused: ['true or false', (keeps) => typeof keeps === 'boolean'],
   lingerMs: ['a number of milliseconds', (ms) => typeof ms === 'number' && ms >= 0 && ms < 2 ** 31],
   mode: ["'development' or 'production'", (mode) => mode === 'development' || mode === 'production'],
   onUnassigned: ['a function', isFunction],

@@ -2,6 +2,7 @@ import type { Observable } from 'rxjs';
 
 import type { KeyOf, Position, RowOf, Tables, View } from '../../core/facade.js';
 import type { AnswerOf, InputOf } from '../../features/commands/command-types.js';
+import type { Rejection } from '../../features/commands/rejection.js';
 import type { User } from '../../features/sessions/caller.js';
 import type { HistoryChange, RowHistoryOptions } from '../protocol/history.js';
 import type { Problem } from '../protocol/problem.js';
@@ -56,6 +57,11 @@ export interface ConnectOptions<S extends Tables, C, U extends User = User> {
    * subscribe to it whenever a page loads.
    */
   readonly storage?: string;
+  /**
+   * Keeps each command that the server refuses in `status.refused` until `dismiss` is called, so that the user's input
+   * is not lost. With `storage`, it survives a reload, and does not go to `onError`. Default: false.
+   */
+  readonly keepRefused?: boolean;
   /** How long rows stay synced after the last subscriber of their query has left, in ms. Default: 5,000. */
   readonly lingerMs?: number;
   /** As for a store: `development` adds checks that find mistakes. Default: `development`. */
@@ -124,6 +130,11 @@ export interface WaitingCommand {
   readonly needsServer?: string;
 }
 
+/** A command that the server has refused, and that the option `keepRefused` keeps. */
+export interface RefusedCommand extends Omit<WaitingCommand, 'needsServer'> {
+  readonly error: Rejection;
+}
+
 /** The connection state of a client, and its unanswered commands. */
 export interface ClientStatus {
   /** The state of the connection. It is `offline` after a failed attempt to connect, and after `disconnect`. */
@@ -132,6 +143,8 @@ export interface ClientStatus {
   readonly position: Position | undefined;
   /** The commands that the server has not answered yet. With `storage`, those of all the user's tabs. */
   readonly waiting: readonly WaitingCommand[];
+  /** With `keepRefused`, the refused commands that were not dismissed. With `storage`, those of all tabs. */
+  readonly refused: readonly RefusedCommand[];
   /** Why the server has refused the last request. The client keeps trying. */
   readonly problem: Problem | undefined;
   /**
@@ -218,6 +231,8 @@ export interface Client<S extends Tables, C> extends Disposable {
   undo(): Promise<UndoResult>;
   /** Redoes the command that the user has undone last. It returns and rejects as `undo` does. */
   redo(): Promise<UndoResult>;
+  /** Removes a command from `status.refused`, in all tabs. Ignores an id that is not there. */
+  dismiss(id: string): void;
   /** The current connection state and waiting commands. */
   readonly status: ClientStatus;
   /** Emits the status at once, and then each change. */

@@ -29,6 +29,7 @@ export function statusOf(connection: ClientStatus['connection'], parts: StatusPa
           .map((command) => describe(command, replica.needsServer(command))),
       ));
     },
+    refused: queue.refused.list,
     problem,
     needs,
     ...(receiver.noStore !== undefined && { noStore: receiver.noStore }),

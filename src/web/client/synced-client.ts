@@ -47,7 +47,7 @@ export class SyncedClient {
   readonly #warn: Warn;
   readonly #definitions: ClientDefinitions;
   readonly #commands: ClientCommands;
-  readonly #queue = new CommandQueue();
+  readonly #queue: CommandQueue;
   readonly #replica: ClientReplica;
   readonly #subscriptions: Subscriptions;
   readonly #storage: ClientStorage | undefined;
@@ -72,7 +72,7 @@ export class SyncedClient {
     const onError = (this.#onError = (error: unknown) => void detached(() => reportError(error, options.onError)));
     this.#warn = warnOnce(onError).warn;
     const post = poster(options, onError);
-    const queue = this.#queue;
+    const queue = (this.#queue = new CommandQueue(options.keepRefused));
     const commands = (this.#commands = new ClientCommands((options.commands ?? {}) as Commands<Tables>, user));
     const replica = (this.#replica = new ClientReplica({
       options: { tables, mode, onError },
@@ -165,6 +165,12 @@ export class SyncedClient {
 
   redo(): Promise<unknown> {
     return this.run(REDO, null);
+  }
+
+  dismiss(id: string): void {
+    this.#queue.refused.dismiss(id);
+    void this.#storage?.syncQueue();
+    this.#publish();
   }
 
   get status(): ClientStatus {

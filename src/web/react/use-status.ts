@@ -8,6 +8,7 @@ const FIRST_STATUS: ClientStatus = {
   connection: 'connecting',
   position: undefined,
   waiting: [],
+  refused: [],
   problem: undefined,
   needs: undefined,
 };

@@ -2,6 +2,7 @@ import { connect } from 'memoir/client';
 import type { Locator } from 'playwright';
 import { expect, it, onTestFinished, vi } from 'vitest';
 
+import { commands } from '../../../examples/helpdesk/commands.js';
 import { board } from '../../../examples/helpdesk/queries.js';
 import { startHelpdesk } from '../../../examples/helpdesk/server.js';
 import { tables } from '../../../examples/helpdesk/tables.js';
@@ -51,6 +52,40 @@ it("lets an agent work offline, reverts edits that conflict with another agent's
   await expect.poll(() => ada.locator('h4').allTextContents()).toEqual(['Invoice sent twice']);
   await ada.getByRole('slider').press('End');
   await card(ada, 'closed', 'Invoice sent twice').waitFor();
+});
+
+it('keeps a refused answer through reloads, until its agent dismisses it', async () => {
+  const { url } = await start();
+  const [page] = await openPages(url);
+  const [ada, bob] = [page!.getByRole('region', { name: 'Ada' }), page!.getByRole('region', { name: 'Bob' })];
+  await card(bob, 'open', 'Printer on fire').waitFor();
+  await click(bob, 'Go offline');
+  await click(card(bob, 'open', 'Printer on fire'), 'Take');
+  await click(card(bob, 'open', 'Printer on fire'), 'Answer');
+  for (const text of ['   ', 'Use the blanket.']) {
+    await bob.getByLabel('Your answer').fill(text);
+    await bob.getByLabel('Your answer').press('Enter');
+  }
+  await bob.getByText('offline, 2 waiting').waitFor();
+  await click(card(ada, 'open', 'Printer on fire'), 'Take');
+  await card(ada, 'open', 'Printer on fire').getByTitle('Ada').waitFor();
+  await ada.getByText('online', { exact: true }).waitFor();
+
+  const refusal = bob.getByRole('alert').filter({ hasText: 'Use the blanket.' });
+  for (const _ of ['refused after the reload', 'refused before it']) {
+    await page!.reload();
+    await refusal.getByText('Ada took #4 first').waitFor();
+  }
+  await click(refusal, 'Dismiss');
+  await refusal.waitFor({ state: 'detached' });
+  expect(await bob.getByRole('alert').count()).toBe(1);
+});
+
+it('refuses an answer that has only spaces', async () => {
+  const { url } = await start();
+  const agent = { user: { id: 'bob' }, headers: { 'x-agent': 'bob' } };
+  using bob = connect({ url: `${url}/api`, store: 'acme', tables, commands, ...agent });
+  await expect(bob.run('answer', { ticket: 4, text: ' \n ' })).rejects.toMatchObject({ code: 'Empty' });
 });
 
 it('shows the tickets of each company to its own agents only', async () => {

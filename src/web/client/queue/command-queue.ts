@@ -17,6 +17,7 @@ import type { CommandOutcome } from '../../protocol/commands.js';
 import type { Refusal } from '../../../features/sessions/outcomes.js';
 import { readWire } from '../../protocol/wire-values.js';
 import type { WaitingCommand } from '../client-types.js';
+import { RefusedCommands } from './refused-commands.js';
 
 /** A command as it is stored. */
 export interface QueuedCommand {
@@ -68,6 +69,7 @@ export class CommandQueue {
   readonly client = crypto.getRandomValues(new BigUint64Array(2)).reduce((id, part) => id + part.toString(36), '');
   /** The commands that were stored before this client began. */
   inherited = new WeakSet<QueuedCommand>();
+  readonly refused: RefusedCommands<QueuedCommand>;
   #sequence = 0;
   #commands: QueuedCommand[] = [];
   /** The callers of this client's own commands. */
@@ -75,6 +77,10 @@ export class CommandQueue {
   /** The commands that another tab has removed from the storage, each with the time when this tab noticed. */
   readonly #removedAt = new WeakMap<QueuedCommand, number>();
   readonly #ended = new WeakSet<QueuedCommand>();
+
+  constructor(keepsRefused = false) {
+    this.refused = new RefusedCommands(keepsRefused, (one) => ({ ...describe(one), error: rejectionOf(one) }));
+  }
 
   /** A new command is appended to this list. Any other change replaces it. */
   get all(): readonly QueuedCommand[] {
@@ -129,8 +135,12 @@ export class CommandQueue {
     for (const command of removed) {
       this.#removedAt.set(command, performance.now());
       command.sentAt ??= command.at;
+      this.refused.drop(command);
     }
-    for (const command of stored) if (command.refusal !== undefined) this.#ended.add(command);
+    for (const command of stored.filter(({ refusal }) => refusal !== undefined)) {
+      this.#ended.add(command);
+      this.refused.add(command);
+    }
     // A removed command keeps its place. The server has run it, and so all commands before it.
     const answered = this.#commands.slice(0, this.#commands.findLastIndex((one) => this.#removedAt.has(one)) + 1);
     this.#commands = [...new Set([...answered, ...stored, ...this.#commands])];
@@ -183,6 +193,7 @@ export class CommandQueue {
 
   #refuse(command: QueuedCommand, refusal: Refusal): void {
     command.refusal = refusal;
+    if (this.isOwn(command) || !this.#removedAt.has(command)) this.refused.add(command);
     this.#end(command)?.reject(rejectionOf(command));
   }
 

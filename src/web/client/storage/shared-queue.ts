@@ -7,7 +7,7 @@
 //   writes a record that has been removed.
 // - An accepted command stays until the stored rows include it, so that a page without a network still shows it.
 // - A refused command stays until its tab has the outcome, or has closed. In that case, the tab that removes it
-//   reports it.
+//   reports it. With `keepRefused`, it stays until a tab has dismissed it.
 
 import { answerTo, groupBy, keysBetween, type IndexedDb, type ObjectStore } from '../../../core/facade.js';
 import type { CommandQueue, QueuedCommand } from '../queue/command-queue.js';
@@ -54,14 +54,19 @@ export class SharedQueue {
     this.#queue = queue;
   }
 
-  /** True if there are commands of other tabs. */
+  /** True if there are commands of other tabs, besides refused ones that are kept. */
   get hasOthers(): boolean {
-    return [...this.#known.values()].some((command) => !this.#queue.isOwn(command));
+    return this.#passing.some((command) => !this.#queue.isOwn(command));
   }
 
   /** True if there are commands that have ended in this tab. */
   get hasEnded(): boolean {
-    return [...this.#known.values()].some((command) => this.#queue.hasEnded(command));
+    return this.#passing.some((command) => this.#queue.hasEnded(command));
+  }
+
+  /** The commands that will leave the storage without the user. */
+  get #passing(): readonly QueuedCommand[] {
+    return [...this.#known.values()].filter((command) => !this.#queue.refused.has(command));
   }
 
   get hasUnwritten(): boolean {
@@ -163,12 +168,9 @@ export class SharedQueue {
       const key = keyOf(stored);
       const own = this.#known.get(key);
       const record = numbered(own === undefined ? stored : withFactsOf(own, stored), kept.at(-1)?.order ?? 0);
-      const isOrphan = record.refusal !== undefined && !this.#queue.isOwn(record) && !facts.isOpenTab(record.client);
-      const hasEnded = own !== undefined && this.#queue.hasEnded(own);
-      const isDone =
-        record.refusal === undefined ? record.acceptedAt && facts.isInStoredRows(record) : this.#queue.isOwn(record);
-      if (isOrphan) refused.push(record);
-      if (isOrphan || (hasEnded && isDone)) store.delete(key);
+      const fate = this.#fateOf(record, own, facts);
+      if (fate === 'report') refused.push(record);
+      if (fate !== 'keep') store.delete(key);
       else {
         kept.push(record);
         if (record === stored) continue;
@@ -177,6 +179,17 @@ export class SharedQueue {
       hasWritten = true;
     }
     return { kept, refused, hasWritten };
+  }
+
+  /** @param own this tab's copy of the record */
+  #fateOf(record: StoredCommand, own: QueuedCommand | undefined, facts: QueueFacts): 'keep' | 'remove' | 'report' {
+    const queue = this.#queue;
+    const hasEnded = own !== undefined && queue.hasEnded(own);
+    if (record.refusal === undefined)
+      return hasEnded && record.acceptedAt && facts.isInStoredRows(record) ? 'remove' : 'keep';
+    if (queue.refused.isKeeping) return own !== undefined && queue.refused.wasDropped(own) ? 'remove' : 'keep';
+    if (queue.isOwn(record)) return hasEnded ? 'remove' : 'keep';
+    return facts.isOpenTab(record.client) ? 'keep' : 'report';
   }
 
   /** @param expected the commands that were stored before the records were read */

@@ -41,6 +41,19 @@ it('an idle client confirms its results and rejections once, and then goes on', 
   expect(await client.run('vote', 't1')).toBe(2);
 });
 
+it('a client leaves a refusal on the server while it keeps the command', async () => {
+  const { store, clientOf } = servedDesk();
+  const client = clientOf('ada', { keepRefused: true });
+  await expect(client.run('vote', 'missing')).rejects.toMatchObject({ code: 'RowNotFound' });
+  await vi.advanceTimersByTimeAsync(2 * IDLE_MS);
+  expect(client.status.refused).toMatchObject([{ name: 'vote', input: 'missing', error: { code: 'RowNotFound' } }]);
+  expect(store.now()['memoir.outcomes'].size).toBe(1);
+  client.dismiss(client.status.refused[0]!.id);
+  expect(client.status.refused).toEqual([]);
+  await client.close();
+  await expect.poll(() => store.now()['memoir.outcomes'].size).toBe(0);
+});
+
 it('a client sends no confirmation if its next command has confirmed all outcomes', async () => {
   const { client, wait, outcomes } = desk();
   await client.run('vote', 't1');
