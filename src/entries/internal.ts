@@ -23,6 +23,7 @@ export { planRead } from '../query/engine/planner.js';
 export { compileRead } from '../query/engine/read.js';
 export { Run } from '../query/engine/run.js';
 export { compareValues, compilePath, idOfAll } from '../query/engine/values.js';
+export { isDay, timeOf } from '../features/past-states/timeline/parse-time.js';
 export { workOnPast } from '../store/past-functions.js';
 export type { ReadRestrictions } from '../store/replication/restricted-reads.js';
 export { DEFER_CONSTRAINTS, type DefersConstraints } from '../txn/writes/defer-constraints.js';

@@ -17,6 +17,8 @@ export { nodeReleaseOf } from '../codecs/schema-history/schema-history.js';
 export type { MergeOptions, MergePreview } from '../features/merge/merge-types.js';
 export { queryWork, type PastWork } from '../features/past-states/read-at.js';
 export { nextBoundary } from '../features/past-states/timeline/intervals.js';
+export { timeOf } from '../features/past-states/timeline/parse-time.js';
+export { parseTimeZone } from '../features/past-states/timeline/time-zone.js';
 export { smallerRecording, type CommandRecorder } from '../features/recorded-commands/command-recorder.js';
 export { createRecorders } from '../features/recorded-commands/create-recorders.js';
 export { recordedCommand } from '../features/recorded-commands/recorded-command.js';

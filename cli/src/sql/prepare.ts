@@ -16,12 +16,14 @@ import type { Execution } from './execution/execution.js';
 import { compileSelect } from './execution/select.js';
 import { withStoredTypes } from './execution/stored-types.js';
 import { refusal } from './refusal.js';
-import type { Output, Source, Value } from './statement.js';
+import { isSameExpression, type Output, type Source, type Value } from './statement.js';
 import { parse } from './syntax/parse.js';
 
 export interface Prepared {
   /** The output columns. No two have the same name. */
   readonly columns: readonly Output[];
+  /** The names of the columns that are keys of `group by`. */
+  readonly groupColumns: readonly string[];
   /** The names of the tables that it reads. */
   readonly tables: readonly string[];
   /**
@@ -46,8 +48,11 @@ export async function prepare(
 ): Promise<Prepared> {
   const syntax = await parse(text);
   const checked = bind(syntax, tables);
+  const columns = withDistinctNames(checked.select.outputs, reserved);
+  const isGroup = ({ expression }: Output) => checked.select.groupBy?.some((key) => isSameExpression(key, expression));
   return {
-    columns: withDistinctNames(checked.select.outputs, reserved),
+    columns,
+    groupColumns: columns.filter(isGroup).map(({ name }) => name),
     tables: checked.sources.map(({ table }) => table.name),
     rows(view, maxSteps) {
       // Finding the types has a budget of its own: `maxSteps` limits the work that the statement asks for.

@@ -8,6 +8,7 @@ export function sqlRunner(tables: readonly TableSchema[]): SqlRunner {
     const { prepare } = await import('./prepare.js');
     const prepared = await prepare(text, tables);
     const rowsIn = (other: object) => prepared.rows(other);
-    return { columns: prepared.columns.map(({ name }) => name), rows: rowsIn(view), rowsIn };
+    const { columns, groupColumns } = prepared;
+    return { columns: columns.map(({ name }) => name), groupColumns, rows: rowsIn(view), rowsIn };
   };
 }

@@ -9,12 +9,12 @@ export type Shown =
   | number
   | boolean
   | null
-  /** The beginning of a longer text. */
-  | { readonly text: string; readonly length: number }
+  /** A part of a longer text; without `from`, its beginning. */
+  | { readonly text: string; readonly length: number; readonly from?: number }
   /** In milliseconds since 1970. */
   | { readonly date: number }
-  /** The first bytes, in hexadecimal. */
-  | { readonly bytes: string; readonly length: number }
+  /** A part of the bytes, in hexadecimal. */
+  | { readonly bytes: string; readonly length: number; readonly from?: number }
   /** A number that JSON cannot represent, such as `12n` and `NaN`. */
   | { readonly special: string }
   | { readonly list: readonly Shown[]; readonly length: number }
@@ -55,6 +55,8 @@ export interface Bounds {
 /** A summary of the state after a batch. */
 export interface MomentInfo extends Bounds, Pick<Schema, 'schemaId'> {
   readonly offset: number;
+  /** If a time was asked for: the number of batches in that millisecond. */
+  readonly batchesAtTime?: number;
   /** Absent for the state before the oldest readable batch. */
   readonly batch?: BatchLine;
   /** The number of rows by table. For a state that is not in memory, only the requested table is counted. */
@@ -74,6 +76,7 @@ export interface BatchLine {
   readonly first: readonly ShownChange[];
   /** The types of its first events. */
   readonly events: readonly string[];
+  readonly eventCount: number;
 }
 
 export interface ShownChange {
@@ -86,10 +89,13 @@ export interface ShownChange {
 }
 
 export interface FieldChange {
+  /** A path, such as `address.city` or `tags.0`. */
   readonly name: string;
   /** The old value. Absent if the row did not have the field. */
   readonly before?: Shown;
   readonly after?: Shown;
+  /** On the last one of a list that was cut: how many are left out. */
+  readonly more?: number;
 }
 
 /** A part of the rows of a table. */
@@ -149,12 +155,11 @@ export interface BatchesAnswer {
   readonly next?: number;
 }
 
-/** A batch, with a part of its changes. */
+/** A batch, with a part of its changes and of its events. */
 export interface BatchAnswer extends BatchLine {
   readonly from: number;
   readonly shown: readonly ShownChange[];
   readonly eventData: readonly { readonly type: string; readonly stream?: string; readonly data: Shown }[];
-  readonly eventCount: number;
   /** The recorded command, if the batch has one. */
   readonly command?: Shown;
 }
@@ -194,6 +199,8 @@ export type SeriesAnswer =
       readonly points: readonly SeriesPoint[];
       /** The batch at which the chart begins, if a projection cannot be read before it. */
       readonly builtAt?: number;
+      /** True if the interval is too short to cover all batches. */
+      readonly isCut?: boolean;
       /** The parameters to add to the request for the rest. */
       readonly next?: Readonly<Record<string, number>>;
     }
@@ -249,8 +256,6 @@ export interface ProjectionInfo {
   readonly head: number;
   readonly lag: number;
   readonly failure?: string;
-  readonly parkedCount: number;
-  /** The newest parked batches. */
   readonly parked: readonly { readonly offset: number; readonly error: string }[];
 }
 

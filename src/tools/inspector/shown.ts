@@ -21,9 +21,11 @@ const VALUES_MAX = 2000;
 /** The maximum total length of the strings in one result. */
 const LENGTH_MAX = 100_000;
 const NAME_LENGTH = 200;
-/** The maximum number of fields shown for a row. */
-const FIELDS_MAX = 100;
+/** The maximum number of differences shown for a change of a row. */
+const DIFFERENCES_MAX = 100;
 const BYTES_MAX = 32;
+/** How many equal characters or bytes are shown before a difference. */
+const CONTEXT = 16;
 
 /** Cuts a value to a size that can be sent and shown. */
 export function shown(value: unknown, limits: Limits): Shown {
@@ -33,9 +35,7 @@ export function shown(value: unknown, limits: Limits): Shown {
 /** The fields of a row, or of any object. */
 export function shownFields(row: object, limits: Limits): Fields {
   const cutter = new Cutter(limits);
-  return entriesOf(row)
-    .slice(0, FIELDS_MAX)
-    .map(([name, value]) => [cutText(name, NAME_LENGTH), cutter.value(value, 1)]);
+  return entriesOf(row).map(([name, value]) => [shortened(name, NAME_LENGTH), cutter.value(value, 1)]);
 }
 
 /** The fields that an object has; one that is undefined is absent. */
@@ -64,7 +64,7 @@ class Cutter {
           ? value
           : { special: Object.is(value, -0) ? '-0' : String(value) };
       case 'bigint':
-        return { special: `${cutText(String(value), this.#limits.text)}n` };
+        return { special: `${shortened(String(value), this.#limits.text)}n` };
       case 'object':
         return value === null ? null : this.#object(value, depth);
       default:
@@ -80,20 +80,50 @@ class Cutter {
 
   #object(value: object, depth: number): Shown {
     if (value instanceof Date) return Number.isNaN(value.getTime()) ? { special: 'invalid date' } : { date: +value };
-    if (value instanceof Uint8Array)
-      return { bytes: Buffer.from(value.subarray(0, BYTES_MAX)).toString('hex'), length: value.length };
+    if (value instanceof Uint8Array) return partOf(value, 0);
     const items = depth >= this.#limits.depth ? 0 : this.#limits.items;
-    if (Array.isArray(value)) {
+    if (isIterable(value)) {
+      const all: readonly unknown[] = Array.isArray(value) ? value : [...value];
       const list: Shown[] = [];
-      for (const item of value.slice(0, items)) if (this.#left > 0) list.push(this.value(item, depth + 1));
-      return { list, length: value.length };
+      for (const item of all.slice(0, items)) if (this.#left > 0) list.push(this.value(item, depth + 1));
+      return { list, length: all.length };
     }
     const entries = entriesOf(value);
     const fields: [string, Shown][] = [];
     for (const [name, item] of entries.slice(0, items))
-      if (this.#left > 0) fields.push([cutText(name, NAME_LENGTH), this.value(item, depth + 1)]);
+      if (this.#left > 0) fields.push([shortened(name, NAME_LENGTH), this.value(item, depth + 1)]);
     return { fields, length: entries.length };
   }
+}
+
+export function isIterable(value: unknown): value is Iterable<unknown> {
+  return typeof value === 'object' && value !== null && Symbol.iterator in value && !(value instanceof Uint8Array);
+}
+
+/** As much of a text or of bytes as fits into a cell. */
+function partOf(value: string | Uint8Array, from: number): Shown {
+  const place = { length: value.length, ...(from > 0 && { from }) };
+  if (typeof value === 'string') return { text: cutText(value.slice(from), CELL.text), ...place };
+  return { bytes: Buffer.from(value.subarray(from, from + BYTES_MAX)).toString('hex'), ...place };
+}
+
+/** A whole value as JSON-like text, with support for what JSON lacks. */
+export function textOf(value: unknown): string {
+  const plain = toPlain(value);
+  return typeof plain === 'string' ? plain : JSON.stringify(plain, undefined, 2);
+}
+
+function toPlain(value: unknown): unknown {
+  if (typeof value === 'bigint') return `${value}n`;
+  if (typeof value === 'number' && !Number.isFinite(value)) return String(value);
+  if (value instanceof Uint8Array) return Buffer.from(value).toString('hex');
+  if (isIterable(value)) return Array.from(value, toPlain);
+  return hasMembers(value) ? Object.fromEntries(entriesOf(value).map(([name, item]) => [name, toPlain(item)])) : value;
+}
+
+/** A text that ends in an ellipsis if it was too long. */
+export function shortened(text: string, length: number): string {
+  return text.length > length ? `${cutText(text, length)}…` : text;
 }
 
 /** Truncates a string without splitting a surrogate pair. */
@@ -124,20 +154,46 @@ export function shownChange({ table, key, kind, before, after }: AnyChange): Sho
   return { table, key: keyToText(key), keyParts: shownKey(key), kind, fields: changedFields(before, after) };
 }
 
-/** The fields that differ, each with its values. */
+/** The innermost paths at which two rows differ, each with its values. */
 export function changedFields(before: Row | undefined, after: Row | undefined): readonly FieldChange[] {
   const cutter = new Cutter(CELL);
-  return differentNames(before, after)
-    .slice(0, FIELDS_MAX)
-    .map((name) => {
-      const old = valueOf(before, name);
-      const next = valueOf(after, name);
-      return {
-        name: cutText(name, NAME_LENGTH),
-        ...(old !== undefined && { before: cutter.value(old, 1) }),
-        ...(next !== undefined && { after: cutter.value(next, 1) }),
-      };
-    });
+  const all = [...differences(before, after, '')];
+  return all.slice(0, DIFFERENCES_MAX).map(([path, old, next], i) => {
+    const from = startOfDifference(old, next);
+    const show = (value: unknown) => (from === undefined ? cutter.value(value, 1) : partOf(value as string, from));
+    return {
+      name: shortened(path, DETAIL.text),
+      ...(old !== undefined && { before: show(old) }),
+      ...(next !== undefined && { after: show(next) }),
+      ...(i === DIFFERENCES_MAX - 1 && all.length > DIFFERENCES_MAX && { more: all.length - DIFFERENCES_MAX }),
+    };
+  });
+}
+
+type Difference = readonly [path: string, before: unknown, after: unknown];
+
+function* differences(before: Row | undefined, after: Row | undefined, prefix: string): Iterable<Difference> {
+  for (const name of differentNames(before, after)) {
+    const old = valueOf(before, name);
+    const next = valueOf(after, name);
+    const isNested = hasMembers(old) && hasMembers(next) && Array.isArray(old) === Array.isArray(next);
+    if (isNested) yield* differences(old, next, `${prefix}${name}.`);
+    else yield [prefix + name, old, next];
+  }
+}
+
+function hasMembers(value: unknown): value is Row {
+  return typeof value === 'object' && value !== null && !(value instanceof Date || value instanceof Uint8Array);
+}
+
+/** Where to begin with two long texts, or two byte arrays, so that their difference shows. Otherwise undefined. */
+function startOfDifference(a: unknown, b: unknown): number | undefined {
+  const areTexts = typeof a === 'string' && typeof b === 'string' && Math.max(a.length, b.length) > CELL.text;
+  if (!areTexts && !(a instanceof Uint8Array && b instanceof Uint8Array)) return undefined;
+  let same = 0;
+  while (a[same] === b[same]) same++;
+  const from = Math.max(0, same - CONTEXT);
+  return areTexts ? cutText(a, from).length : from;
 }
 
 export function differentNames(before: Row | undefined, after: Row | undefined): readonly string[] {

@@ -2,6 +2,8 @@
 export interface SqlResult {
   /** The names of the columns, which must be unique. */
   readonly columns: readonly string[];
+  /** The columns that the rows are grouped by. In a chart, their values name the lines, even if they are numbers. */
+  readonly groupColumns?: readonly string[];
   /** Each row has a value for each column. The inspector reads only the first rows, while the view is open. */
   readonly rows: Iterable<readonly unknown[]>;
   /** Runs the same statement on another view. The page needs it to draw the result through time. */

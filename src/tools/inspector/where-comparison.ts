@@ -42,13 +42,19 @@ export function onField(name: string, conditionAt: (path: Path) => Condition): C
 /** Builds a comparison. It throws `OptionInvalid` if the literal cannot be parsed as the type of a row's value. */
 export function comparison(path: Path, operator: Operator, given: Given): Condition {
   if (operator === '!=') return { kind: 'not', of: comparison(path, '=', given) };
+  const read = compilePath(path);
+  const refuseOtherTypes = (row: unknown): boolean => {
+    const value = read(row) ?? '';
+    if (typeof value === 'string' || Array.isArray(value)) return false;
+    throw new MemoirError('OptionInvalid', `contains needs a text or a list, and ${given.field} has other values`);
+  };
   if (operator === 'contains')
     return anyOf(
       { kind: 'contains', path, value: given.text },
       { kind: 'some', path, where: comparison([], '=', given) },
+      { kind: 'custom', test: refuseOtherTypes },
     );
   const readings = readingsOf(given);
-  const read = compilePath(path);
   const typed: Condition[] =
     operator === '='
       ? [{ kind: 'in', path, values: [given.text, ...readings, ...(given.isNull ? [null] : [])] }]

@@ -44,7 +44,23 @@ const TOKEN = /\s*(?:'((?:[^']|'')*)'|"((?:[^"]|"")*)"|(!=|<=|>=|[=<>()])|([^\s=
  * ```
  */
 export function parseWhere(text: string, options: WhereOptions = {}): RowTest {
-  return compileCondition(new Parser(tokensOf(text), text, options).parse());
+  const { fields, timeOf = Date.parse } = options;
+  const unknownField = (field: string): string | undefined => {
+    const first = field.split('.')[0]!;
+    if (fields === undefined || fields.includes(field) || fields.includes(first)) return undefined;
+    return `there is no field ${first}; the fields are ${fields.join(', ')}`;
+  };
+  return parseFilter(text, { unknownField, timeOf });
+}
+
+interface Vocabulary {
+  /** Says why a condition cannot name a field; undefined if it can. */
+  readonly unknownField: (field: string) => string | undefined;
+  readonly timeOf: (text: string) => number;
+}
+
+export function parseFilter(text: string, vocabulary: Vocabulary): RowTest {
+  return compileCondition(new Parser(tokensOf(text), text, vocabulary).parse());
 }
 
 function tokensOf(text: string): readonly Token[] {
@@ -63,15 +79,13 @@ function tokensOf(text: string): readonly Token[] {
 class Parser {
   readonly #tokens: readonly Token[];
   readonly #text: string;
-  readonly #fields: readonly string[] | undefined;
-  readonly #timeOf: (text: string) => number;
+  readonly #vocabulary: Vocabulary;
   #at = 0;
 
-  constructor(tokens: readonly Token[], text: string, { fields, timeOf = Date.parse }: WhereOptions) {
+  constructor(tokens: readonly Token[], text: string, vocabulary: Vocabulary) {
     this.#tokens = tokens;
     this.#text = text;
-    this.#fields = fields;
-    this.#timeOf = timeOf;
+    this.#vocabulary = vocabulary;
   }
 
   parse(): Condition {
@@ -127,7 +141,7 @@ class Parser {
     const { kind, text } = this.#next;
     if (kind !== 'word' && kind !== 'quoted') throw invalid(this.#text, `expected a value instead of ${text}`);
     this.#at++;
-    const given = { text, isNull: kind === 'word' && text === 'null', field, time: this.#timeOf(text) };
+    const given = { text, isNull: kind === 'word' && text === 'null', field, time: this.#vocabulary.timeOf(text) };
     return onField(field, (path) => comparison(path, operator, given));
   }
 
@@ -135,10 +149,8 @@ class Parser {
     const { kind, text } = this.#next;
     if (kind !== 'word' && kind !== 'quoted') throw invalid(this.#text, `expected a field instead of ${text}`);
     this.#at++;
-    const [first] = text.split('.');
-    const fields = this.#fields;
-    if (fields !== undefined && !fields.includes(text) && !fields.includes(first!))
-      throw invalid(this.#text, `there is no field ${first}; the fields are ${fields.join(', ')}`);
+    const problem = this.#vocabulary.unknownField(text);
+    if (problem !== undefined) throw invalid(this.#text, problem);
     return text;
   }
 }

@@ -1,15 +1,13 @@
 import { MemoirError, messageOf } from '../../../core/facade.js';
 import type { ProjectionInfo, TableSize } from '../answers.js';
 import { boundsOf, type Answer, type InspectedProjection } from '../inspected.js';
-import { cutText } from '../shown.js';
+import { shortened } from '../shown.js';
 import { boundaryOf, readAt, sizesIn, type Source } from '../source.js';
 
 /** How long a request waits for a new batch, in ms. Proxies end silent connections, often after 30 or 60 seconds. */
 const WAIT_MS = 25_000;
 /** The number of offsets at which row counts are sampled. */
 const POINTS = 48;
-/** The maximum number of parked batches in an answer. */
-const PARKED_MAX = 20;
 const LABEL_LENGTH = 200;
 
 /** Long poll: answers as soon as the store's head differs from the one that the page knows. */
@@ -43,17 +41,15 @@ export const activityAnswer: Answer<'activity'> = async ({ source, projections }
   });
   const short = <A extends { readonly label: string }>(one: A): A => ({
     ...one,
-    label: cutText(one.label, LABEL_LENGTH),
+    label: shortened(one.label, LABEL_LENGTH),
   });
   return {
     ...boundsOf(source),
     tables,
     logBytes: stats.log.bytes,
     pinnedBytes: stats.pinnedBytes,
-    pins: stats.pins
-      .slice(0, 100)
-      .map(({ kind, label, offset, ageMs, bytes }) => short({ kind, label, offset, ageMs, bytes })),
-    subscribers: stats.subscribers.slice(0, 100).map(short),
+    pins: stats.pins.map(({ kind, label, offset, ageMs, bytes }) => short({ kind, label, offset, ageMs, bytes })),
+    subscribers: stats.subscribers.map(short),
     projections: [...projections].map(([name, projection]) => projectionInfo(name, projection)),
     builds: stats.builds,
   };
@@ -81,10 +77,9 @@ function projectionInfo(name: string, { head, lag, failure, parked }: InspectedP
     head,
     lag,
     ...(failure !== undefined && { failure: failure.message }),
-    parkedCount: parked.length,
-    parked: parked.slice(-PARKED_MAX).map(({ offset, error }) => ({
+    parked: parked.map(({ offset, error }) => ({
       offset,
-      error: cutText(messageOf(error), 500),
+      error: shortened(messageOf(error), 500),
     })),
   };
 }

@@ -2,7 +2,7 @@ import { recordedCommand } from '../../../store/facade.js';
 import { systemChangesLast, systemTableOfChange, withoutRecording } from '../../../core/facade.js';
 import type { BatchLine } from '../answers.js';
 import { offsetAsked, type Answer } from '../inspected.js';
-import { CELL, cutText, DETAIL, shown, shownChange, shownFields } from '../shown.js';
+import { CELL, DETAIL, shortened, shown, shownChange, shownFields } from '../shown.js';
 import { batchAt, BATCHES_AT_ONCE, batchesIn, oldestBatch, type AnyBatch, type AnyChange } from '../source.js';
 import { WorkLimit } from '../work-limit.js';
 
@@ -36,7 +36,7 @@ export const batchesAnswer: Answer<'batches'> = async ({ source }, parameters) =
   return { batches, ...(hasOlder() && { next }) };
 };
 
-/** A batch with a part of its changes, and its first events. */
+/** A batch with its changes and its events from the position `from` on. */
 export const batchAnswer: Answer<'batch'> = async (inspected, parameters) => {
   const batch = await batchAt(inspected.source, offsetAsked(inspected, parameters));
   const from = parameters.count('from', 0);
@@ -49,12 +49,11 @@ export const batchAnswer: Answer<'batch'> = async (inspected, parameters) => {
     shown: systemChangesLast(changes)
       .slice(from, from + CHANGES_MAX)
       .map(shownChange),
-    eventData: events.slice(0, CHANGES_MAX).map(({ type, stream, data }) => ({
+    eventData: events.slice(from, from + CHANGES_MAX).map(({ type, stream, data }) => ({
       type,
-      ...(stream !== undefined && { stream: cutText(stream, CELL.text) }),
+      ...(stream !== undefined && { stream: shortened(stream, DETAIL.text) }),
       data: shown(data, DETAIL),
     })),
-    eventCount: events.length,
   };
 };
 
@@ -62,11 +61,12 @@ export function batchLine({ offset, at, id, hasGeneratedId, meta, changes, event
   return {
     offset,
     at,
-    ...(id !== undefined && hasGeneratedId !== true && { id: cutText(id, CELL.text) }),
+    ...(id !== undefined && hasGeneratedId !== true && { id: shortened(id, DETAIL.text) }),
     meta: shownFields(withoutRecording(meta), CELL),
     changes: changes.length,
     first: firstChanges(changes).map(shownChange),
     events: events.slice(0, FIRST).map(({ type }) => type),
+    eventCount: events.length,
   };
 }
 

@@ -1,5 +1,5 @@
 import type { FindAnswer } from '../answers.js';
-import { conditionOf } from '../condition.js';
+import { conditionAsked } from '../condition.js';
 import { tableName, type Answer } from '../inspected.js';
 import { oldestBatch, readAt, tableIn, type AnyChange } from '../source.js';
 import { WorkLimit } from '../work-limit.js';
@@ -15,7 +15,7 @@ import { affectsProjections, canRead } from './up-to-date.js';
 export const findAnswer: Answer<'find'> = async (inspected, parameters): Promise<FindAnswer> => {
   const { source } = inspected;
   const name = tableName(inspected, parameters);
-  const condition = conditionOf(parameters.required('where'), parameters.text('zone'));
+  const condition = await conditionAsked(source, name, parameters);
   const work = new WorkLimit();
   const isReadableAt = (offset: number): Promise<boolean> =>
     canRead(source, offset, (moment) => void tableIn(moment, name));

@@ -1,9 +1,10 @@
 import { createHash } from 'node:crypto';
 
 import { MemoirError, systemTable } from '../../../core/facade.js';
-import type { StoreStats } from '../../../store/facade.js';
+import { timeOf, type StoreStats } from '../../../store/facade.js';
 import type { TableInfo } from '../answers.js';
 import { boundsOf, offsetAsked, type Answer } from '../inspected.js';
+import { RequestProblem } from '../request-parameters.js';
 import { batchAt, boundaryOf, oldestBatch, readAt, sizesIn, tableIn, type Moment, type Source } from '../source.js';
 import { batchLine } from './batches.js';
 
@@ -43,7 +44,13 @@ function tableInfo(moment: Moment, name: string, indexes: readonly string[]): Ta
 /** What the batch at an offset or a time did, and the sizes of the tables after it. */
 export const momentAnswer: Answer<'moment'> = async (inspected, parameters) => {
   const { source } = inspected;
-  const time = parameters.count('time', undefined);
+  const text = parameters.text('time');
+  const time = text === undefined ? undefined : timeOf(text, parameters.text('zone'));
+  if (Number.isNaN(time))
+    throw new RequestProblem(
+      400,
+      `${text} is no time: enter the number of a batch, or a time such as 2026-03-01 10:30`,
+    );
   const offset = time === undefined ? offsetAsked(inspected, parameters) : await offsetAt(source, time);
   const { tables, history } = source.stats();
   // Of the tables that would have to be loaded or folded, count only the one being viewed.
@@ -53,6 +60,7 @@ export const momentAnswer: Answer<'moment'> = async (inspected, parameters) => {
   return {
     ...boundsOf(source),
     offset,
+    ...(time !== undefined && { batchesAtTime: offset - (await offsetAt(source, time - 1)) }),
     schemaId: schemaId(tables),
     ...(offset >= oldestBatch(source) && { batch: batchLine(await batchAt(source, offset)) }),
     sizes,

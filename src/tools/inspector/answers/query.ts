@@ -1,17 +1,15 @@
 import type { QueryAnswer } from '../answers.js';
-import { offsetAsked, type Answer } from '../inspected.js';
-import { RequestProblem } from '../request-parameters.js';
-import { CELL, DETAIL, shown, shownFields } from '../shown.js';
-import { readAt } from '../source.js';
+import { offsetAsked, type Answer, type Inspected } from '../inspected.js';
+import { RequestProblem, type RequestParameters } from '../request-parameters.js';
+import { CELL, DETAIL, isIterable, shown, shownFields } from '../shown.js';
+import { readAt, type Moment } from '../source.js';
 
 /** The maximum number of rows in an answer. */
 const ROWS_MAX = 200;
 
 /** The result of one of the program's queries at a moment. */
 export const queryAnswer: Answer<'query'> = async (inspected, parameters): Promise<QueryAnswer> => {
-  const name = parameters.required('name');
-  const query = inspected.queries.get(name);
-  if (query === undefined) throw new RequestProblem(404, `there is no query ${name}`);
+  const query = queryAsked(inspected, parameters);
   return readAt(inspected.source, offsetAsked(inspected, parameters), (moment) => {
     const { offset } = moment;
     const result = query(moment);
@@ -26,8 +24,11 @@ export const queryAnswer: Answer<'query'> = async (inspected, parameters): Promi
   });
 };
 
-function isIterable(value: unknown): value is Iterable<unknown> {
-  return typeof value === 'object' && value !== null && Symbol.iterator in value && !(value instanceof Uint8Array);
+export function queryAsked({ queries }: Inspected, parameters: RequestParameters): (moment: Moment) => unknown {
+  const name = parameters.required('name');
+  const query = queries.get(name);
+  if (query === undefined) throw new RequestProblem(404, `there is no query ${name}`);
+  return query;
 }
 
 function isRow(value: unknown): value is object {

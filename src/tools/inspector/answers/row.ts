@@ -1,11 +1,9 @@
 import { equalPlain, withoutRecording } from '../../../core/facade.js';
 import { internalsOf, PAST } from '../../../store/facade.js';
-import { Buffer } from 'node:buffer';
 
-import type { RowEvent, TextAnswer } from '../answers.js';
+import type { RowEvent } from '../answers.js';
 import { offsetAsked, tableName, type Answer } from '../inspected.js';
-import { RequestProblem } from '../request-parameters.js';
-import { CELL, changedFields, cutText, DETAIL, entriesOf, keyFromText, shownFields, shownKey } from '../shown.js';
+import { CELL, changedFields, DETAIL, keyFromText, shownFields, shownKey } from '../shown.js';
 import { boundaryOf, readAt, tableIn, type AnyRowChange, type Source } from '../source.js';
 import { linkFinder } from './links.js';
 import { keyArgument } from './rows.js';
@@ -18,8 +16,6 @@ const LATER_MAX = 20;
 /** The maximum numbers of batches, and of changes, to search for a row's recent changes. */
 const BATCHES_MAX = 1000;
 const SEARCHED_MAX = 10_000;
-/** The maximum number of characters of a long value in an answer. */
-const TEXT_MAX = 100_000;
 
 /** A row at a moment, and who changed it when. */
 export const rowAnswer: Answer<'row'> = async (inspected, parameters) => {
@@ -90,37 +86,4 @@ function changesNear(source: Source, table: string, key: unknown, offset: number
 
 function eventOf({ offset, at, meta, kind, before, after }: AnyRowChange): RowEvent {
   return { offset, at, meta: shownFields(withoutRecording(meta), CELL), kind, fields: changedFields(before, after) };
-}
-
-/**
- * A long value as text, starting at the character `from`. `path` locates the value by dot-separated indexes: that of
- * the field in the row, then those within nested lists and objects.
- */
-export const valueAnswer: Answer<'value'> = async (inspected, parameters): Promise<TextAnswer> => {
-  const name = tableName(inspected, parameters);
-  const parts = keyFromText(parameters.required('key'));
-  const path = parameters.required('path').split('.').map(Number);
-  const from = parameters.count('from', 0);
-  return readAt(inspected.source, offsetAsked(inspected, parameters), (moment) => {
-    const table = tableIn(moment, name);
-    let value: unknown = table.get(keyArgument(table, parts));
-    for (const position of path) {
-      if (typeof value !== 'object' || value === null) throw new RequestProblem(404, 'there is no such value');
-      value = Array.isArray(value) ? value[position] : entriesOf(value)[position]?.[1];
-    }
-    if (value === undefined) throw new RequestProblem(404, 'there is no such value');
-    const text = textOf(value);
-    return { text: cutText(text.slice(from), TEXT_MAX), length: text.length };
-  });
-};
-
-/** Formats a value as JSON-like text, with support for bytes and bigints. */
-function textOf(value: unknown): string {
-  if (typeof value === 'string') return value;
-  if (value instanceof Uint8Array) return Buffer.from(value).toString('hex');
-  const plain = (_: string, item: unknown): unknown => {
-    if (typeof item === 'bigint') return `${item}n`;
-    return item instanceof Uint8Array ? Buffer.from(item).toString('hex') : item;
-  };
-  return JSON.stringify(value, plain, 2);
 }

@@ -1,5 +1,5 @@
 import type { ShownRow } from '../answers.js';
-import { conditionOf } from '../condition.js';
+import { conditionAsked } from '../condition.js';
 import { offsetAsked, tableName, type Answer } from '../inspected.js';
 import { RequestProblem } from '../request-parameters.js';
 import { CELL, differentNames, keyToText, shownFields } from '../shown.js';
@@ -17,12 +17,11 @@ const ROWS_MAX = 200;
 export const rowsAnswer: Answer<'rows'> = async (inspected, parameters) => {
   const { source } = inspected;
   const name = tableName(inspected, parameters);
-  const where = parameters.text('where');
   const sort = parameters.text('sort');
   const search: Search = {
     index: parameters.text('index') ?? 'primaryKey',
     reverse: parameters.flag('reverse'),
-    condition: where === undefined ? undefined : conditionOf(where, parameters.text('zone')),
+    condition: parameters.flag('where') ? await conditionAsked(source, name, parameters) : undefined,
     limit: parameters.count('limit', 100, ROWS_MAX),
     after: parameters.text('after'),
   };

@@ -6,4 +6,6 @@ export interface Span {
   readonly to: number;
   /** The time of the batch `to`. */
   readonly end: number;
+  /** True if the interval is too short to cover all batches. */
+  readonly isCut: boolean;
 }

@@ -1,7 +1,7 @@
 import { messageOf } from '../../../core/facade.js';
 import { nextBoundary } from '../../../store/facade.js';
 import type { SeriesAnswer } from '../answers.js';
-import { conditionOf } from '../condition.js';
+import { conditionAsked } from '../condition.js';
 import { tableName, type Answer } from '../inspected.js';
 import { RequestProblem, type RequestParameters } from '../request-parameters.js';
 import { batchAt, oldestBatch, tableIn, type Moment, type Source } from '../source.js';
@@ -37,14 +37,13 @@ export const seriesAnswer: Answer<'series'> = async (inspected, parameters, { si
   const draw = async (read: (moment: Moment) => unknown, series: (span: Span) => Promise<SeriesAnswer>) => {
     const oldest = oldestBatch(source);
     const first = parameters.text('from') === undefined ? await firstReadable(source, to, read) : oldest;
-    const answer = await series(await spanAsked(source, parameters, first, to));
-    return first > oldest ? { ...answer, builtAt: first } : answer;
+    const span = await spanAsked(source, parameters, first, to);
+    return { ...(await series(span)), ...(first > oldest && { builtAt: first }), ...(span.isCut && { isCut: true }) };
   };
   const text = parameters.text('text');
   if (text === undefined) {
-    const where = parameters.text('where');
-    const condition = where === undefined ? undefined : conditionOf(where, parameters.text('zone'));
     const table = tableName(inspected, parameters);
+    const condition = parameters.flag('where') ? await conditionAsked(source, table, parameters) : undefined;
     return draw(
       (moment) => void tableIn(moment, table),
       (span) => countSeries(source, { table, condition }, span, parameters),
@@ -71,5 +70,5 @@ async function spanAsked(source: Source, parameters: RequestParameters, first: n
   const every = parameters.count('every', fitting);
   if (every === 0) throw new RequestProblem(400, 'every must be at least 1');
   const earliest = Math.max(start, end - every * INTERVALS_MAX, parameters.count('from', start));
-  return { from: nextBoundary(earliest, { ms: every }), every, to, end };
+  return { from: nextBoundary(earliest, { ms: every }), every, to, end, isCut: end - start > every * INTERVALS_MAX };
 }

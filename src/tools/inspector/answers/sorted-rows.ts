@@ -6,8 +6,8 @@ import type { AnyTable, Moment, Row } from '../source.js';
 import type { WorkLimit } from '../work-limit.js';
 import { CHUNK, readPage, type Found, type Search } from './row-search.js';
 
-/** Strings are sorted by a prefix of this many characters. */
-const TEXT_LENGTH = 100;
+/** Strings are sorted by a prefix of this many characters, since a position must fit into a URL. */
+const TEXT_LENGTH = 1000;
 
 export interface SortedSearch extends Search {
   /** The field to sort by. */

@@ -80,7 +80,7 @@ export function countOf(count: number, one: string, many = `${one}s`): string {
 }
 
 export function formatNumber(value: number): string {
-  return value.toLocaleString('en');
+  return value.toLocaleString('en', { maximumSignificantDigits: 17 });
 }
 
 export function formatBytes(bytes: number): string {

@@ -1,5 +1,5 @@
 import type { BatchLine, Fields, FieldChange, RowLink, Shown, ShownRow } from '../answers.js';
-import { dim, formatNumber, h, link } from './dom.js';
+import { countOf, dim, formatNumber, h, link } from './dom.js';
 
 /**
  * Characters that cannot be seen, or that change what is seen around them: controls, lone surrogates, marks of
@@ -26,18 +26,20 @@ export function valueNode(value: Shown | undefined, quotes = false): Node {
   if (typeof value === 'string') return textValue(value, quotes);
   if ('text' in value) {
     const node = textValue(value.text, quotes);
-    node.append(dim(` … ${formatNumber(value.length)} characters`));
+    if (value.from !== undefined) node.prepend(dim('… '));
+    node.append(dim(`${endsEarly(value, value.text.length) ? ' …' : ','} ${countOf(value.length, 'character')}`));
     return node;
   }
   if ('date' in value) return timeNode(value.date);
   if ('special' in value) return h('span', { className: 'scalar' }, ...textNodes(value.special));
-  if ('bytes' in value)
-    return h(
-      'span',
-      { className: 'dim' },
-      `${formatNumber(value.length)} bytes ${value.bytes}${value.bytes.length / 2 < value.length ? '…' : ''}`,
-    );
-  return manyNode(value);
+  if (!('bytes' in value)) return manyNode(value);
+  const start = value.from === undefined ? '' : '…';
+  const end = endsEarly(value, value.bytes.length / 2) ? '…' : '';
+  return dim(`${formatNumber(value.length)} bytes ${start}${value.bytes}${end}`);
+}
+
+function endsEarly({ from = 0, length }: { readonly from?: number; readonly length: number }, shown: number): boolean {
+  return from + shown < length;
 }
 
 function textValue(text: string, quotes: boolean): HTMLElement {
@@ -74,23 +76,24 @@ export function timeNode(time: number): HTMLElement {
   const date = new Date(time);
   const day = `${pad(date.getFullYear(), 4)}-${pad(date.getMonth() + 1)}-${pad(date.getDate())}`;
   const iso = date.toISOString();
-  return h(
-    'time',
-    { dateTime: iso, title: iso },
-    `${day} ${pad(date.getHours())}:${pad(date.getMinutes())}:${pad(date.getSeconds())}`,
-  );
+  const clock = `${pad(date.getHours())}:${pad(date.getMinutes())}:${pad(date.getSeconds())}`;
+  const text = `${day} ${clock}.${pad(date.getMilliseconds(), 3)}`;
+  // When clocks go back, an hour repeats. The second one needs its UTC offset.
+  const offset = Date.parse(text.replace(' ', 'T')) === +date ? '' : /[+-]\d{4}/.exec(date.toTimeString())![0];
+  return h('time', { dateTime: iso, title: iso }, text + offset);
 }
 
 /** Renders the old and new values of the changed fields. */
 export function changeNodes(fields: readonly FieldChange[], kind: string): readonly Node[] {
-  return fields.map(({ name, before, after }) =>
+  return fields.map(({ name, before, after, more }) =>
     h(
       'div',
       { className: 'change' },
       h('span', { className: 'name' }, ...textNodes(name)),
-      ...(kind === 'insert' ? [] : [h('del', {}, valueNode(before))]),
+      ...(kind === 'insert' ? [] : [h('del', {}, valueNode(before, kind === 'update'))]),
       ...(kind === 'update' ? [' → '] : []),
-      ...(kind === 'delete' ? [] : [h('ins', {}, valueNode(after))]),
+      ...(kind === 'delete' ? [] : [h('ins', {}, valueNode(after, kind === 'update'))]),
+      ...(more === undefined ? [] : [h('p', {}, dim(`and ${formatNumber(more)} more: see the row before and after`))]),
     ),
   );
 }
@@ -122,17 +125,19 @@ export function keyNodes(parts: readonly Shown[]): readonly Node[] {
 }
 
 /** What a batch did, in one line: its first changes and events. */
-export function summaryNodes({ changes, first, events }: BatchLine, withFields: boolean): readonly Node[] {
+export function summaryNodes({ changes, first, events, eventCount }: BatchLine, withFields: boolean): readonly Node[] {
   const rest = changes - first.length;
   return [
     ...first.map(({ table, kind, keyParts, fields }) => {
       const shown = withFields && kind === 'update' ? fields.slice(0, 2) : [];
       const values = shown.flatMap(({ name, before, after }) => {
-        return [' ', dim(...textNodes(name)), ' ', valueNode(before), ' → ', valueNode(after)];
+        return [' ', dim(...textNodes(name)), ' ', valueNode(before, true), ' → ', valueNode(after, true)];
       });
+      if (shown.length > 0 && shown.length < fields.length) values.push(' …');
       return h('span', { className: kind }, `${kind} `, ...textNodes(table), ' ', ...keyNodes(keyParts), ...values);
     }),
     ...(rest > 0 ? [dim(`and ${formatNumber(rest)} more`)] : []),
     ...events.map((type) => h('span', { className: 'event' }, ...textNodes(type))),
+    ...(eventCount > events.length ? [dim(`and ${countOf(eventCount - events.length, 'more event')}`)] : []),
   ];
 }

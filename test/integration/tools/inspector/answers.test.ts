@@ -115,8 +115,8 @@ describe('a row', () => {
     const key = keyToText('t0005');
     const { fields } = await get('row', { table: 'tasks', key });
     expect(fields![4]).toEqual(['note', { text: 'n'.repeat(2000), length: 5000 }]);
-    expect(await get('value', { table: 'tasks', key, path: '4', from: 4998 })).toEqual({ text: 'nn', length: 5000 });
-    await expect(get('value', { table: 'tasks', key, path: '4.length' })).rejects.toThrow('404');
+    expect(await get('value', { table: 'tasks', key, field: 4, from: 4998 })).toEqual({ text: 'nn', length: 5000 });
+    await expect(get('value', { table: 'tasks', key, field: 5 })).rejects.toThrow('404');
   });
 });
 
@@ -152,8 +152,8 @@ describe('the log', () => {
 
   it('can be searched for the last batch at or before a time', async () => {
     const { get, store } = await serveStore();
-    expect((await get('moment', { time: store.batch(2).at + 5 })).offset).toBe(2);
-    expect((await get('moment', { time: 0 })).offset).toBe(0);
+    expect((await get('moment', { time: new Date(store.batch(2).at + 5).toJSON() })).offset).toBe(2);
+    expect((await get('moment', { time: '1960-01-01' })).offset).toBe(0);
   });
 });
 

@@ -54,7 +54,7 @@ async function serveSharedLog() {
 describe('batches that a shared log has only in its database', () => {
   it('can be viewed as past states, with a row count only for the selected table', async () => {
     const { get } = await serveSharedLog();
-    const moment = await get('moment', { time: 4.5 * HOUR, table: 'tickets' });
+    const moment = await get('moment', { time: '1970-01-01 04:30', table: 'tickets' });
     expect(moment).toMatchObject({ floor: 1, offset: 4, batch: { changes: 3 }, sizes: [['tickets', 4]] });
     expect((await get('moment')).sizes).toHaveLength(2);
     const { rows } = await get('rows', { table: 'tickets', at: 4, since: 3, index: 'byState' });
@@ -110,6 +110,8 @@ describe('a series', () => {
       { 'open · n': 1 },
       { 'closed · n': 1, 'open · n': 1 },
     ]);
+    const text = 'select nullif(id % 2, 0) as odd, count(*) as n from tickets group by 1 order by 1';
+    expect(Object.fromEntries((await draw({ text }))[2]!.values)).toEqual({ 'odd is null · n': 1, 'odd = 1 · n': 2 });
     await expect(draw({ text: 'select id from tickets' })).rejects.toThrow('Several rows have a value for "id"');
   });
 });

@@ -1,5 +1,8 @@
+import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
+import { DEFINITION_OF, type HasDefinitions } from '../../../../src/core/facade.js';
+import { createStore, table } from '../../../../src/entries/index.js';
 import { conditionOf } from '../../../../src/tools/inspector/condition.js';
 
 const row = {
@@ -18,6 +21,44 @@ describe('a filter', () => {
     for (const text of ['invoices', 'PRINT', "'print (2)'", '"(2) inv"', 'urgent', '17', '2026-03-01T10'])
       expect(holds(text), text).toBe(true);
     for (const text of ['letters', 'bytes', "'Print .2.'", '2026-04']) expect(holds(text), text).toBe(false);
+  });
+
+  it('searches at any depth, in all items, and in what the page shows of keys, bytes and times', () => {
+    const large = { a: [[[[[[{ key: 'deep' }]]]]]], b: [...'x'.repeat(500), 'late'], c: Uint8Array.of(202, 254) };
+    for (const text of ['deep', 'late', 'key', 'cafe']) expect(conditionOf(text)(large), text).toBe(true);
+    expect(['"03-01 11:00:00.000"', '"03-01 10:00"'].map((text) => holds(text, 'Europe/Paris'))).toEqual([true, false]);
+  });
+
+  it('refuses a path that no row can have, and names those that there are', () => {
+    const Place = t.strict({ city: t.string, zip: t.number });
+    const Row = t.strict({
+      id: t.string,
+      'a.b': t.number,
+      home: t.union([Place, t.null]),
+      stops: t.array(Place),
+      byName: t.record(t.string, Place),
+      any: t.unknown,
+    });
+    const view: object = createStore({ tables: { rows: table(Row, { primaryKey: 'id' }) } }).now();
+    const { shape } = (view as HasDefinitions)[DEFINITION_OF]('rows')!;
+    const parse = (field: string) => () => conditionOf(`${field} is null`, 'UTC', shape);
+    for (const field of ['a.b', 'home.city', 'stops.7.zip', 'stops.length', 'byName.x.city', 'any.x.y'])
+      expect(parse(field), field).not.toThrow();
+    expect(parse('hmoe')).toThrow('there is no field hmoe; the fields are id, a.b, home, stops, byName, any');
+    expect(parse('home.town')).toThrow('the fields are home.city, home.zip');
+    expect(parse('stops.city')).toThrow('the fields are stops.0, stops.length');
+    expect(parse('byName.x.town')).toThrow('the fields are byName.x.city, byName.x.zip');
+    expect(parse('id.length')).toThrow('id has no fields');
+  });
+
+  it('refuses `contains` for values that contain nothing', () => {
+    for (const text of ['count contains 7', 'tags.0 contains Urgent'])
+      expect(() => holds(text)).toThrow('contains needs a text or a list');
+  });
+
+  it('reads times right in the hours around a change of the clocks', () => {
+    const due = new Date('2026-03-29T00:30Z');
+    expect(conditionOf('due = "2026-03-29 01:30"', 'Europe/Paris')({ due })).toBe(true);
   });
 
   it('is a condition if it has more than one word', () => {

@@ -9,6 +9,7 @@ import {
   keyToText,
   shown,
   shownFields,
+  textOf,
 } from '../../../../src/tools/inspector/shown.js';
 
 describe('a value in an answer', () => {
@@ -43,7 +44,14 @@ describe('a value in an answer', () => {
     expect(JSON.stringify(shown(deep, DETAIL)).length).toBeLessThan(200_000);
     expect(shown(['a'.repeat(1000)], CELL)).toEqual({ list: [{ text: 'a'.repeat(120), length: 1000 }], length: 1 });
     const wide = Object.fromEntries(Array.from({ length: 5000 }, (_, i) => [`f${i}`, i]));
-    expect(shownFields(wide, CELL)).toHaveLength(100);
+    expect(shown(wide, DETAIL)).toMatchObject({ fields: { length: 100 }, length: 5000 });
+    expect(shownFields(wide, CELL)).toHaveLength(5000);
+    expect(shown(10n ** 200n, CELL)).toEqual({ special: `1${'0'.repeat(119)}…n` });
+  });
+
+  it('has the items of a Set or a Map, and as text the numbers that JSON lacks', () => {
+    expect(shown({ ids: new Set([1]) }, CELL)).toEqual({ fields: [['ids', { list: [1], length: 1 }]], length: 1 });
+    expect(JSON.parse(textOf([NaN, 2n, new Map([['a', 1]])]))).toEqual(['NaN', '2n', [['a', 1]]]);
   });
 
   it('does not end in half a character', () => {
@@ -66,4 +74,30 @@ it('the changes of a row are the fields that differ', () => {
     { name: 'c', after: null },
   ]);
   expect(changedFields(undefined, JSON.parse('{"constructor": 1}'))).toEqual([{ name: 'constructor', after: 1 }]);
+});
+
+describe('a change', () => {
+  it('has the innermost paths that differ, however deep or late', () => {
+    const rowWith = (last: number) => ({ a: { b: { c: { d: [...Array.from({ length: 200 }, () => 0), last] } } } });
+    expect(changedFields(rowWith(1), rowWith(2))).toEqual([{ name: 'a.b.c.d.200', before: 1, after: 2 }]);
+    expect(changedFields({ a: [] }, { a: {} })).toMatchObject([{ name: 'a', before: { list: [] } }]);
+  });
+
+  it('shows long texts and bytes where they begin to differ', () => {
+    const same = '😀'.repeat(500);
+    expect(changedFields({ a: `${same}-x` }, { a: `${same}-` })).toEqual([
+      {
+        name: 'a',
+        before: { text: `${'😀'.repeat(8)}-x`, from: 984, length: 1002 },
+        after: { text: `${'😀'.repeat(8)}-`, from: 984, length: 1001 },
+      },
+    ]);
+    const [bytes] = changedFields({ a: new Uint8Array(99) }, { a: new Uint8Array(99).fill(255, 98) });
+    expect(bytes!.after).toEqual({ bytes: `${'00'.repeat(16)}ff`, from: 82, length: 99 });
+  });
+
+  it('counts the differences that it leaves out', () => {
+    const changes = changedFields({ a: [] }, { a: Array.from({ length: 130 }, () => 1) });
+    expect([changes.length, changes.at(-1)!.more]).toEqual([100, 30]);
+  });
 });

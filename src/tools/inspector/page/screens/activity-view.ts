@@ -108,19 +108,13 @@ export class ActivityView implements Part {
     return samples;
   }
 
-  #projection({
-    name,
-    head,
-    lag,
-    failure,
-    parkedCount,
-    parked,
-  }: ActivityAnswer['projections'][number]): readonly Cell[] {
+  #projection({ name, head, lag, failure, parked }: ActivityAnswer['projections'][number]): readonly Cell[] {
     if (failure !== undefined) return [name, head, lag, h('span', { className: 'delete' }, `stopped: ${failure}`)];
     const links = parked.map(({ offset, error }) =>
       link(`#${formatNumber(offset)}`, error, () => this.#screen.go({ batch: offset, row: '' })),
     );
-    const state = parkedCount === 0 ? 'follows' : `skipped ${countOf(parkedCount, 'batch', 'batches')} that failed:`;
+    const state =
+      parked.length === 0 ? 'follows' : `skipped ${countOf(parked.length, 'batch', 'batches')} that failed:`;
     return [name, head, lag, h('span', {}, state, ...links.flatMap((batch) => [' ', batch]))];
   }
 }

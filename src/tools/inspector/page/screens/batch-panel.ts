@@ -3,6 +3,7 @@ import { ask, Newest } from '../client.js';
 import { button, countOf, dim, formatNumber, h, iconButton, link } from '../dom.js';
 import { openRow, type Part, type Screen } from '../screen.js';
 import { changeNodes, keyNodes, metaNodes, textNodes, timeNode, valueNode } from '../values.js';
+import { showAll } from './text-dialog.js';
 
 /** A batch, with each row before and after. */
 export class BatchPanel implements Part {
@@ -27,8 +28,7 @@ export class BatchPanel implements Part {
   }
 
   #show(batch: BatchAnswer): void {
-    const { offset, at, id, meta, command, changes, shown, eventData, eventCount } = batch;
-    const list = h('ol', { className: 'changes' }, ...shown.map((change) => this.#change(change)));
+    const { offset, at, id, meta, command, changes, eventCount } = batch;
     this.element.scrollTop = 0;
     this.element.replaceChildren(
       h(
@@ -46,11 +46,15 @@ export class BatchPanel implements Part {
       ),
       this.#actions(offset),
       ...(command === undefined ? [] : [h('h3', {}, 'Command'), valueNode(command)]),
+      ...showAll(this.#screen, [command ?? null, ...meta.map(([, value]) => value)], { at: offset }),
       h('h3', {}, countOf(changes, 'row')),
-      list,
-      ...(shown.length < changes ? [this.#more(offset, list)] : []),
+      ...this.#list(batch, changes, 'More rows', ({ shown }) => shown.map((change) => this.#change(change))),
       ...(eventCount === 0 ? [] : [h('h3', {}, countOf(eventCount, 'event'))]),
-      ...eventData.map((event) => eventNode(event)),
+      ...this.#list(batch, eventCount, 'More events', ({ eventData, from }) =>
+        eventData.map((event, i) =>
+          h('li', {}, eventNode(event), ...showAll(this.#screen, [event.data], { at: offset, event: from + i })),
+        ),
+      ),
     );
   }
 
@@ -63,16 +67,16 @@ export class BatchPanel implements Part {
     return h('p', { className: 'actions' }, before, after, ...(this.#screen.schema.canUndo ? [undo] : []));
   }
 
-  /** A button that adds the next changes to the list. */
-  #more(offset: number, list: HTMLElement): HTMLElement {
-    const more = button('More rows', '', () =>
+  /** The first changes or events, and a button that adds the next ones. */
+  #list(first: BatchAnswer, count: number, label: string, itemsOf: (part: BatchAnswer) => Node[]): readonly Node[] {
+    const list = h('ol', { className: 'changes' }, ...itemsOf(first));
+    const more = button(label, '', () =>
       this.#loads.run(async () => {
-        const { shown, changes } = await ask('batch', { at: offset, from: list.childElementCount });
-        list.append(...shown.map((change) => this.#change(change)));
-        more.hidden = list.childElementCount >= changes;
+        list.append(...itemsOf(await ask('batch', { at: first.offset, from: list.childElementCount })));
+        more.hidden = list.childElementCount >= count;
       }),
     );
-    return more;
+    return list.childElementCount < count ? [list, more] : [list];
   }
 
   #change({ table, key, keyParts, kind, fields }: ShownChange): HTMLElement {

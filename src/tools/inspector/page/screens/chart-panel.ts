@@ -85,6 +85,7 @@ export class ChartPanel implements Part {
       points.push(...answer.points);
       this.#chart.show(points);
       if (answer.builtAt !== undefined) beginning = `A projection cannot be read before batch ${answer.builtAt}. `;
+      if (answer.isCut) beginning = 'Only the newest part: choose a longer interval for the rest. ';
       if (answer.next === undefined) return beginning + describe(points, answer.every);
       ({ next } = answer);
     }

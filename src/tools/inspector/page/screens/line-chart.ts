@@ -2,8 +2,8 @@ import type { SeriesPoint } from '../../answers.js';
 import { dim, formatNumber, h, svg } from '../dom.js';
 import { textNodes, timeNode } from '../values.js';
 
-/** The maximum number of lines: the style sheet has this many distinct line styles. */
-const LINES_MAX = 6;
+/** As many as one result can have. There are more only if the lines change through time. */
+const LINES_MAX = 50;
 
 /** A time series chart, with a cursor at the selected offset. For keyboard users, it is a slider over its points. */
 export class LineChart {
@@ -61,7 +61,7 @@ export class LineChart {
     const times = Object.entries({ start: points[0]!, end: points.at(-1)! }).map(([anchor, point]) =>
       svg('text', { x: `${this.#x(point)}%`, y: '100%', dy: '1.4em', 'text-anchor': anchor }, timeText(point)),
     );
-    const paths = lines.map((line, i) => svg('path', { class: `line-${i}`, d: this.#path(line, y) }));
+    const paths = lines.map((line, i) => svg('path', { ...styleOf(i), d: this.#path(line, y) }));
     // Only the lines are stretched, so that the text keeps its shape at any width.
     const stretched = svg('svg', { viewBox: '0 0 100 100', preserveAspectRatio: 'none' }, ...paths);
     const axes = [...levels, ...times.slice(0, points.length)];
@@ -96,21 +96,21 @@ export class LineChart {
     const point = this.#points[index];
     const entries = this.#lines.slice(0, LINES_MAX).map((line, i) => {
       const value = point && valueOf(point, line);
-      const key = svg('svg', {}, svg('path', { class: `line-${i}`, d: 'M1,5h22' }));
+      const key = svg('svg', {}, svg('path', { ...styleOf(i), d: 'M1,5h22' }));
       return h(
         'span',
         {},
         key,
         ...textNodes(line),
         ' ',
-        h('strong', {}, value === undefined ? '–' : formatNumber(value)),
+        h('strong', {}, value === undefined ? '–' : `${Math.abs(value) < 2 ** 53 ? '' : '≈'}${formatNumber(value)}`),
       );
     });
     const others = this.#lines.length - LINES_MAX;
     this.#legend.replaceChildren(
       point === undefined ? dim('Before the first point') : dim(timeNode(point.at), ` #${formatNumber(point.offset)}`),
       ...entries,
-      ...(others > 0 ? [dim(`${others} more not drawn`)] : []),
+      ...(others > 0 ? [dim(`${others} more not drawn: narrow the statement with WHERE`)] : []),
     );
   }
 
@@ -139,6 +139,11 @@ export class LineChart {
   }
 }
 
+/** The style sheet has styles for the first lines. The others get hues that are far apart. */
+function styleOf(line: number): Readonly<Record<string, string>> {
+  return { class: `line-${line}`, stroke: `hsl(${line * 137.5} 65% 50%)` };
+}
+
 function valueOf({ values }: SeriesPoint, line: string): number | undefined {
   return values.find(([name]) => name === line)?.[1];
 }
@@ -156,7 +161,8 @@ function ticksOf(values: readonly number[]): readonly number[] {
 }
 
 function shortNumber(value: number): string {
-  return value.toLocaleString('en', { notation: 'compact', maximumSignificantDigits: 3 });
+  const notation = value !== 0 && Math.abs(value) < 0.001 ? 'scientific' : 'compact';
+  return value.toLocaleString('en', { notation, maximumSignificantDigits: 3 });
 }
 
 function timeText({ at }: SeriesPoint): string {

@@ -1,6 +1,7 @@
 import { ask, Newest } from '../client.js';
 import { countOf, h } from '../dom.js';
 import { RowGrid } from './row-grid.js';
+import { showAll } from './text-dialog.js';
 import type { Part, Screen } from '../screen.js';
 import { valueNode } from '../values.js';
 
@@ -29,7 +30,7 @@ export class QueryView implements Part {
 
   update(): void {
     this.#loads.run(async () => {
-      const { rows, value, length } = await ask('query', { name: this.#name, at: this.#screen.at });
+      const { offset, rows, value, length } = await ask('query', { name: this.#name, at: this.#screen.at });
       this.#grid.element.hidden = rows === undefined;
       if (rows !== undefined)
         this.#grid.show(
@@ -37,7 +38,10 @@ export class QueryView implements Part {
           { empty: 'The query finds nothing at this moment.' },
         );
       this.#value.replaceChildren(...(value === undefined ? [] : [valueNode(value)]));
-      this.#status.textContent = rows === undefined ? '' : countOf(length, 'item');
+      const result = rows && { list: rows.map((fields) => ({ fields, length: fields.length })), length };
+      const first = rows !== undefined && rows.length < length ? `The first ${rows.length} of ` : '';
+      const all = showAll(this.#screen, [result ?? value!], { name: this.#name, at: offset });
+      this.#status.replaceChildren(rows === undefined ? '' : `${first}${countOf(length, 'item')} `, ...all);
     });
   }
 }

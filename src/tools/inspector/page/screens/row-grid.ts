@@ -47,6 +47,8 @@ export class RowGrid {
     const focused = (document.activeElement as HTMLElement | null)?.dataset['key'];
     const body = h('tbody', {}, ...rows.map((row) => this.#row(row, columns, row.key === open)));
     const headings = columns.map((name) => this.#heading(name, order));
+    if (rows.some(({ fields }) => fields.some(([name, value]) => name === order?.field && isTooLargeToSort(value))))
+      headings[columns.indexOf(order!.field)]?.append(dim(' except lists, objects, very long texts'));
     if (rest > 0) headings.push(h('th', { scope: 'col' }, dim(`and ${countOf(rest, 'more column')}`)));
     const table = h('table', {}, h('thead', {}, h('tr', {}, ...headings)), body);
     this.element.replaceChildren(table, ...(rows.length === 0 ? [h('p', { className: 'empty' }, empty)] : []));
@@ -96,6 +98,11 @@ export class RowGrid {
     };
     return row;
   }
+}
+
+function isTooLargeToSort(value: Shown): boolean {
+  if (typeof value !== 'object' || value === null || !('length' in value)) return false;
+  return !('text' in value) || value.length > 1000;
 }
 
 function isNumber(value: NonNullable<Shown>): boolean {

@@ -1,8 +1,8 @@
-import type { RowAnswer, RowEvent, RowLink, Shown } from '../../answers.js';
+import type { RowAnswer, RowEvent, RowLink } from '../../answers.js';
 import { ask, Newest } from '../client.js';
 import { dim, formatNumber, h, iconButton, link } from '../dom.js';
 import { openRow, rowAt, type Part, type Screen } from '../screen.js';
-import { showText } from './text-dialog.js';
+import { showAll } from './text-dialog.js';
 import { changeNodes, fieldNode, keyNodes, metaNodes, textNodes, timeNode } from '../values.js';
 
 /** Shows a row at the selected offset, with its history. */
@@ -43,7 +43,7 @@ export class RowPanel implements Part {
         'dd',
         {},
         fieldNode(name, value, links, follow),
-        ...this.#showAll(value, { ...row, at: offset, path: String(i) }),
+        ...showAll(this.#screen, [value], { ...row, at: offset, field: i }),
       ),
     ]);
     this.element.replaceChildren(
@@ -58,13 +58,6 @@ export class RowPanel implements Part {
     );
   }
 
-  /** A button for the rest of a value, if it was cut. */
-  #showAll(value: Shown, at: Parameters<typeof showText>[0]): readonly Node[] {
-    if (!isIncomplete(value)) return [];
-    const show = (): void => void showText(at).catch((error: unknown) => this.#screen.fail(error));
-    return [link('Show all', 'Show the whole value', show)];
-  }
-
   #event({ offset, at, kind, meta, fields }: RowEvent, isCurrent: boolean): HTMLElement {
     const jump = link(`#${formatNumber(offset)}`, 'Go to this moment', () => this.#screen.go({ at: offset }));
     const head = [jump, timeNode(at), h('span', { className: kind }, kind), ...metaNodes(meta)];
@@ -77,13 +70,4 @@ export class RowPanel implements Part {
 interface RowKey {
   readonly table: string;
   readonly key: string;
-}
-
-/** True if a part of the value is missing, however deep. */
-function isIncomplete(value: Shown): boolean {
-  if (typeof value !== 'object' || value === null || !('length' in value)) return false;
-  if ('text' in value) return true;
-  if ('bytes' in value) return value.bytes.length / 2 < value.length;
-  const items = 'list' in value ? value.list : value.fields.map(([, item]) => item);
-  return items.length < value.length || items.some(isIncomplete);
 }

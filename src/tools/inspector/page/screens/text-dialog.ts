@@ -1,14 +1,27 @@
-import { ask } from '../client.js';
-import { formatNumber, h } from '../dom.js';
+import type { Shown } from '../../answers.js';
+import { ask, type RequestValues } from '../client.js';
+import { formatNumber, h, link } from '../dom.js';
+import type { Screen } from '../screen.js';
 import { textNodes } from '../values.js';
 
+/** A button for the whole of a value, if one of its shown parts was cut. */
+export function showAll(screen: Screen, parts: readonly Shown[], value: RequestValues): readonly Node[] {
+  const show = (): void => void showText(screen, value).catch((error: unknown) => screen.fail(error));
+  return parts.some(isIncomplete) ? [link('Show all', 'Show the whole value', show)] : [];
+}
+
+/** True if a part of the value is missing, however deep. */
+function isIncomplete(value: Shown): boolean {
+  if (typeof value !== 'object' || value === null) return false;
+  if (!('length' in value)) return 'special' in value && value.special.includes('…');
+  if ('text' in value) return true;
+  if ('bytes' in value) return value.bytes.length / 2 < value.length;
+  const items = 'list' in value ? value.list : value.fields.map(([, item]) => item);
+  return items.length < value.length || items.some(isIncomplete);
+}
+
 /** Shows a long value as text, in parts. */
-export async function showText(value: {
-  readonly table: string;
-  readonly key: string;
-  readonly at: number;
-  readonly path: string;
-}): Promise<void> {
+async function showText(screen: Screen, value: RequestValues): Promise<void> {
   const content = h('pre', { tabIndex: 0 });
   const more = h('button', { type: 'button' });
   const close = h('button', { type: 'submit' }, 'Close');
@@ -22,7 +35,7 @@ export async function showText(value: {
     more.hidden = from >= length || text === '';
     more.textContent = `Show more: ${formatNumber(length - from)} characters`;
   };
-  more.onclick = () => void load();
+  more.onclick = () => void load().catch((error: unknown) => screen.fail(error));
   await load();
   document.body.append(dialog);
   dialog.showModal();

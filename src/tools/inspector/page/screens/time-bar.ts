@@ -1,7 +1,7 @@
 import type { MomentInfo } from '../../answers.js';
 import { ask } from '../client.js';
 import { button, dim, formatNumber, h, iconButton, link, setIcon } from '../dom.js';
-import type { Part, Screen } from '../screen.js';
+import { ZONE, type Part, type Screen } from '../screen.js';
 import { metaNodes, summaryNodes, timeNode } from '../values.js';
 
 /** Time between two steps when playing, in ms. */
@@ -108,16 +108,23 @@ export class TimeBar implements Part {
 
   #submit(event: Event): void {
     event.preventDefault();
-    const text = this.#goTo.value.trim().replace(/^#/, '').replaceAll(',', '');
-    const time = Date.parse(text);
-    const { bounds } = this.#screen;
-    this.#goTo.value = '';
-    if (/^\d+$/.test(text))
-      return this.#screen.go({ at: Math.max(bounds.floor - 1, Math.min(bounds.head, Number(text))) });
-    if (Number.isNaN(time))
-      return this.#screen.tell('Enter the number of a batch, or a time such as 2026-03-01 10:30', true);
-    ask('moment', { time: Math.max(0, time) })
-      .then(({ offset }) => this.#screen.go({ at: offset }))
-      .catch((error: unknown) => this.#screen.fail(error));
+    this.#goToText(this.#goTo.value.trim()).then(
+      () => (this.#goTo.value = ''),
+      (error: unknown) => this.#screen.fail(error),
+    );
+  }
+
+  async #goToText(text: string): Promise<void> {
+    if (/^#?(\d+|\d{1,3}(,\d{3})+)$/.test(text)) {
+      const at = Number(text.replace(/\D/g, ''));
+      const { floor, head } = this.#screen.bounds;
+      if (at < floor - 1 || at > head) throw new Error(`There is no batch ${at}: enter ${floor - 1} to ${head}.`);
+      this.#screen.go({ at });
+    } else if (text !== '') {
+      const { offset, batchesAtTime = 0 } = await ask('moment', { time: text, zone: ZONE });
+      if (batchesAtTime > 1)
+        this.#screen.tell(`${formatNumber(batchesAtTime)} batches have this time. This is the last.`);
+      this.#screen.go({ at: offset });
+    }
   }
 }
