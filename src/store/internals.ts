@@ -73,7 +73,7 @@ export interface PastReads {
   checkChanges?(table: string): void;
   /** @throws `RebuildFailed` if the error is of a stale table whose build failed. Another copy's store may lack it. */
   checkRebuild?(error: unknown): void;
-  /** The last position of each event stream, once no erasure is running. A store of 0.12 lacks it. */
+  /** The last position of each event stream, once no erasure is running. Another copy's store may lack it. */
   streamHeads?(): Promise<ReadonlyMap<string, number>>;
   timeline(query: (view: never) => unknown, options: TimelineOptions): Observable<TimelinePoint<unknown>>;
 }
@@ -166,7 +166,7 @@ export interface StoreSetup {
   readonly checkEnvironment: () => void;
   /** Only for a node's store: true once it runs another state machine, so that this setup is out of date. */
   readonly isReplaced?: () => boolean;
-  /** The store's projections. With `storedDefinitions`, those of the log's writer. A store of 0.12 lacks it. */
+  /** Its projections, or with `storedDefinitions` those of the log's writer. Another copy's store may lack it. */
   readonly projections?: () => readonly NotedProjection[];
   /** Undefined for a store without a schema history. */
   trace(kind: 'tables' | 'events', name: string, field?: string): NameTrace | undefined;

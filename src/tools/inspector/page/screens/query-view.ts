@@ -2,6 +2,7 @@ import { ask, Newest } from '../client.js';
 import { countOf, h } from '../dom.js';
 import { draw } from '../draw.js';
 import { RowGrid } from './row-grid.js';
+import { showAll } from './text-dialog.js';
 import type { Part, Screen } from '../screen.js';
 import { valueNode } from '../values.js';
 
@@ -37,7 +38,7 @@ export class QueryView implements Part {
   }
 
   async #load(): Promise<void> {
-    const { rows, value, length } = await ask('query', { name: this.#name, at: this.#screen.at });
+    const { offset, rows, value, length } = await ask('query', { name: this.#name, at: this.#screen.at });
     this.#grid.element.hidden = rows === undefined;
     if (rows !== undefined)
       this.#grid.show(
@@ -45,6 +46,9 @@ export class QueryView implements Part {
         { empty: 'The query finds nothing at this moment.' },
       );
     draw(this.#value, ...(value === undefined ? [] : [valueNode(value)]));
-    draw(this.#status, rows === undefined ? '' : countOf(length, 'item'));
+    const result = rows && { list: rows.map((fields) => ({ fields, length: fields.length })), length };
+    const first = rows !== undefined && rows.length < length ? `The first ${rows.length} of ` : '';
+    const all = showAll(this.#screen, [result ?? value!], { name: this.#name, at: offset });
+    draw(this.#status, rows === undefined ? '' : `${first}${countOf(length, 'item')} `, ...all);
   }
 }
