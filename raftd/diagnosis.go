@@ -1,6 +1,7 @@
 package main
 
-// Facts for the operator of a node that cannot work (ADR 086). No decision of Raft depends on them.
+// Facts for the operator of a node that cannot work (docs/design/clusters.md#health). No decision of Raft depends on
+// them.
 
 import (
 	"fmt"

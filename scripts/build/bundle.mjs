@@ -1,4 +1,4 @@
-// Bundles the entries of package.json into `dist`. See docs/adr/027-bundled-package.md.
+// Bundles the entries of package.json into `dist`. See docs/internals/architecture.md#the-package.
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 

@@ -1,4 +1,5 @@
-// A store in memory has the only copy of its log, so it refuses writes before its history fills the heap. See ADR 076.
+// A store in memory has the only copy of its log, so it refuses writes before its history fills the heap.
+// See docs/design/tables-and-memory.md#the-memory-budget.
 // - Once the heap is nearly full, the histories of all such stores may grow by a last `ROOM`, in equal parts.
 // - A store warns while it uses its part, and refuses writes beyond it.
 // - It accepts them again when `compact` has made its history smaller, or when the heap is no longer nearly full.

@@ -1,4 +1,5 @@
-// A tenant that was closed during some releases can catch up only in a catalog that lists them. See ADR 062.
+// A tenant that was closed during some releases can catch up only in a catalog that lists them.
+// See docs/design/shared-logs-and-tenants.md#the-order-of-releases.
 import { digestsOf, type ListedRelease } from '../codecs/schema-history/listed-release.js';
 import type { RestoreBackupOptions } from '../storage/file/backup/folder-backups.js';
 import { contentsFolder } from '../storage/file/backup/contents-id.js';

@@ -83,7 +83,10 @@ export class Releases {
     return [this.#found.newest ?? [], this.#stored.rollbacks ?? []].flat();
   }
 
-  /** True if a stored table may be incompatible with its current definition, provided it is empty. See ADR 075. */
+  /**
+   * True if a stored table may be incompatible with its current definition, provided it is empty. See
+   * docs/design/schemas-and-releases.md#empty-tables-and-patches.
+   */
   ignoresEmptyTables({ record }: StoreSchema): boolean {
     const releases = record?.history.releases ?? [];
     const isOfNode = releases.at(-1)?.number !== undefined;

@@ -1,5 +1,6 @@
 // A new release accounts for every stored name: it defines it, also by an alias, converts it, drops it or retires it.
-// This file compares definitions only. name-search.ts finds out which of the names have data. See ADR 035.
+// This file compares definitions only. name-search.ts finds out which of the names have data.
+// See docs/design/schemas-and-releases.md#checks-at-opening.
 
 import type { CurrentRowSchema, CurrentTableSchema } from '../../codecs/evolution/current-schema.js';
 import type { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';

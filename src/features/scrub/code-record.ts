@@ -1,5 +1,5 @@
 // An opening waits for the scrub if the log is short, or if the text of a projection differs from the recorded one.
-// Only a long log records it, and a missing record counts as equal. See ADR 121.
+// Only a long log records it, and a missing record counts as equal. See docs/design/projections.md#the-scrub.
 
 import { codeEntry } from '../../log/system-catalog/projection-dependencies.js';
 import { projectionStatus } from '../../log/system-catalog/projection-versions.js';

@@ -1,6 +1,7 @@
 // A parked timer stores the message of the error that a fold or a check has thrown. Each node computes that text, and
 // engines and libraries word their errors differently from version to version. No other stored text is of this kind:
-// outcomes keep only a code, and the errors of deliveries come from the leader, in the entry. See ADR 127.
+// outcomes keep only a code, and the errors of deliveries come from the leader, in the entry.
+// See docs/design/clusters.md#error-texts.
 
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { systemTableOfChange, TIMERS_TABLE } from '../../codecs/schema/table-roles.js';

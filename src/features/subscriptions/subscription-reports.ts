@@ -235,7 +235,8 @@ export function lostHistoryError(
   ].join(', and ');
   const seek = name === undefined || hasAfter ? '' : 'To choose where it continues, seek with `memoir consumers`. ';
   const alternative = initial ? 'name its `tables` and no `events`' : 'pass `initial: true`';
-  // No node knows from which offset on the target has got the events of a discarded history. See ADR 135.
+  // No node knows from which offset on the target has got the events of a discarded history.
+  // See docs/design/clusters.md#repairs.
   const explanation =
     hasSameOffsets && floor <= offset + 1
       ? 'the cluster has a new lineage, as after a repair. To skip no events that it retains, delete the ' +

@@ -1,4 +1,7 @@
-/** What grows with the history of a store, beside its state and its window. ADR 092 describes each. */
+/**
+ * What grows with the history of a store, beside its state and its window.
+ * docs/design/tables-and-memory.md#counted-memory describes each.
+ */
 export type MemoryUse =
   | 'pastStates'
   | 'loadedStreams'

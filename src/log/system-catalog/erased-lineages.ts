@@ -1,6 +1,6 @@
 // An erasure in a cluster starts a new lineage, but keeps every offset. These records let readers continue across it.
 // They are separate from those of recoveries, because a node must not take the old lineage's files for its own. See
-// ADR 101.
+// docs/design/erasure.md#erased-lineages.
 
 import { binarySearch } from '../../platform/collections/binary-search.js';
 import { isSameLog } from '../lineage.js';

@@ -1,4 +1,4 @@
-// How large the JavaScript heap may grow. See ADR 093.
+// How large the JavaScript heap may grow. See docs/design/tables-and-memory.md#measuring-the-heap.
 
 const MIB = 2 ** 20;
 

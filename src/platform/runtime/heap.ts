@@ -1,4 +1,5 @@
-// How much of the JavaScript heap is in use. See ADR 076 and ADR 093.
+// How much of the JavaScript heap is in use. See docs/design/tables-and-memory.md#the-memory-budget and
+// docs/design/tables-and-memory.md#measuring-the-heap.
 
 import type { GCProfiler } from 'node:v8';
 

@@ -93,7 +93,8 @@ export function hasStack(token: object): boolean {
  * hardly ever made, enlarges this function's frame. That takes a nanosecond once V8 has optimised the function, but
  * until then 3 µs, since the frame is filled. V8 counts the bytecodes that a function has executed, and here waits for
  * 27 million bytes of them, because the function is long. The loop gets there in about 1500 calls, which take some
- * 15 µs each, instead of a million. ADR 028 has the measurements of the alternatives.
+ * 15 µs each, instead of a million. docs/design/tables-and-memory.md#the-stack-guard has the measurements of the
+ * alternatives.
  *
  * @param token anything but undefined; a constant would let the compiler remove the call and its frame
  */

@@ -2,7 +2,8 @@
 // definition of the table, that is not enough: a process that has loaded a snapshot of the other release has other rows
 // than one that has kept running. So such a rebuild is *whole*: it also lists the unchanged rows, and `meta.rows` has
 // their number for each table. A process that applies it deletes the rows that it does not list. If the log
-// refuses so large a batch, `meta.checksum` tells each process whether it has the writer's rows. See ADR 120.
+// refuses so large a batch, `meta.checksum` tells each process whether it has the writer's rows.
+// See docs/design/projections.md#whole-rebuilds.
 
 import { rowsOf } from '../../engine/tables/copy-rows.js';
 import type { Engine } from '../../engine/tables/engine.js';

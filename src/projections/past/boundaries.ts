@@ -18,7 +18,10 @@ export interface BoundaryParts {
   readonly isReadable: (projection: string) => boolean;
 }
 
-/** Finds the first state whose recorded rows are those of today's definition, for each projection. See ADR 110. */
+/**
+ * Finds the first state whose recorded rows are those of today's definition, for each projection. See
+ * docs/design/the-past.md#the-recomputed-past.
+ */
 export class Boundaries implements Listener {
   readonly #parts: BoundaryParts;
   /** The offset of the state that the store has loaded. */

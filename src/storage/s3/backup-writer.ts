@@ -1,6 +1,6 @@
 // A round reads the head unless it knows it, looks at the source, checks that it continues the backup, uploads what is
 // new, and commits. Maintenance follows in a commit of its own. After any failure, the writer forgets the head, so a
-// retry and a new process take the same path. ADR 090 has the reasons.
+// retry and a new process take the same path. docs/design/folders-and-backups.md#backups-in-s3 has the reasons.
 import { MemoirError } from '../../platform/errors.js';
 import { createWarning } from '../../platform/warnings.js';
 import { isCatchingUp } from '../file/backup/check-source.js';

@@ -1,5 +1,6 @@
 // A restore, a crash or a failover changes the lineage of a log, but keeps its batches up to some offset. So a snapshot
-// of a background projection records a fingerprint of the last batch that it has folded. See ADR 083.
+// of a background projection records a fingerprint of the last batch that it has folded.
+// See docs/design/projections.md#background-projections.
 
 import { hash128 } from '../../codecs/bytes/hash128.js';
 import { toHex } from '../../codecs/bytes/hex.js';

@@ -1,4 +1,5 @@
-// Confirms that a process has every batch that other processes acknowledged before a call began (ADR 104).
+// Confirms that a process has every batch that other processes acknowledged before a call began
+// (docs/design/shared-logs-and-tenants.md#confirmed-outcomes).
 //
 // Invariants:
 // - Calls are numbered in the order in which they begin.

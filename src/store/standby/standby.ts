@@ -1,4 +1,5 @@
-// A standby does two things concurrently: it tries the lock, and it keeps a state warm. See ADR 118.
+// A standby does two things concurrently: it tries the lock, and it keeps a state warm.
+// See docs/design/servers-and-clients.md#standby.
 
 import type { ByteLog, LogPlan } from '../../log/byte-log.js';
 import { Cancellation, onAbort } from '../../platform/async/abort.js';

@@ -1,4 +1,5 @@
-// Random lives of a chain of projections. The oracle is the rule of ADR 096: a new store with today's definitions.
+// Random lives of a chain of projections. The oracle is the rule of docs/design/projections.md#chained-projections: a
+// new store with today's definitions.
 import { it } from 'vitest';
 
 import { testFolder } from '../../support/folders/temporary-folders.js';

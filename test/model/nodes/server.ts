@@ -25,7 +25,10 @@ export const CLOCK_SKEW_MAX = 1000;
 const DISK_MS = 3;
 /** The longest time that an effect takes, in ms. */
 const EFFECT_MS = 200;
-/** How long a node tries at least to copy the history before it gives up, in ms. See ADR 078. */
+/**
+ * How long a node tries at least to copy the history before it gives up, in ms. See
+ * docs/design/clusters.md#copying-history.
+ */
 const COPY_MS = 10_000;
 
 /** The computer of a node: its program, its clock, and the disk with its folder. */

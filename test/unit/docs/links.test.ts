@@ -12,6 +12,9 @@ const code = ['src', 'test', 'examples', 'scripts', 'bench']
   .map(({ text }) => text)
   .join('\n');
 
+/** The path of a page from the root, and the anchor of a heading, which is required for a design page. */
+const CITATION = /\b(docs\/[\w/-]+\.md|test\/README\.md)(?:#([\w-]+))?/g;
+
 /** A document without its code blocks, which `test/docs.slow.test.ts` checks. */
 const proseOf = (text: string): string => text.replaceAll(/^(`{3,})[^\n]*\n[\s\S]*?^\1\s*$/gm, '');
 
@@ -23,6 +26,22 @@ const anchorsOf = (text: string): readonly string[] =>
       .replaceAll(/[^\p{L}\p{N}\s_-]/gu, '')
       .replaceAll(' ', '-'),
   );
+
+it('finds the page and the heading that each comment cites', () => {
+  const sources = ['src', 'cli/src', 'raftd', 'scripts', 'bench', 'examples', 'test', '.ci'].flatMap((folder) =>
+    filesIn(folder, (path) => !path.startsWith('test/package/site/'), /\.(tsx?|mjs|go)$/),
+  );
+  const citations = sources.flatMap(({ path, text }) =>
+    Array.from(text.matchAll(CITATION), ([cited, page, anchor]) => ({ where: `${path}: ${cited}`, page, anchor })),
+  );
+  const broken = citations.filter(({ page, anchor }) => {
+    const cited = documents.find(({ path }) => path === page);
+    if (cited === undefined) return true;
+    return anchor === undefined ? page!.startsWith('docs/design/') : !anchorsOf(cited.text).includes(anchor);
+  });
+  expect(citations.length).toBeGreaterThan(100);
+  expect(broken.map(({ where }) => where)).toEqual([]);
+});
 
 describe.each(documents.map((one) => [one.path, one.text] as const))('%s', (path, text) => {
   const prose = proseOf(text);

@@ -1,4 +1,5 @@
-// Before its boundary, a projection's table is what today's definition gives for the log up to there. See ADR 110.
+// Before its boundary, a projection's table is what today's definition gives for the log up to there.
+// See docs/design/the-past.md#the-recomputed-past.
 //
 // Invariants:
 // - A reader takes both its states and its changes from here. Recorded changes do not lead between recomputed states.

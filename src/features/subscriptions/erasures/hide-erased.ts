@@ -1,4 +1,4 @@
-// Keeps erased values out of `changes`, `follow` and `consume`. See docs/adr/117-erasures-in-streams.md.
+// Keeps erased values out of `changes`, `follow` and `consume`. See docs/design/erasure.md#streams-and-subscriptions.
 
 import { convertsRowsOf } from '../../../codecs/evolution/converted-tables.js';
 import type { AnyBatch } from '../../../log/batch.js';

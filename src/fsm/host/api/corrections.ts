@@ -1,4 +1,5 @@
-// Implements `node.undo`, `node.merge`, `node.waitForRelease` and `node.waitForRebuilds`. See ADR 099.
+// Implements `node.undo`, `node.merge`, `node.waitForRelease` and `node.waitForRebuilds`.
+// See docs/design/clusters.md#write-sets.
 
 import { isPlainObject, MemoirError, show, type Abort } from '../../../core/facade.js';
 import { RebuildQueues, type RunExclusive } from '../../../store/facade.js';

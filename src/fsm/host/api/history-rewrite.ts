@@ -1,6 +1,6 @@
 // What an erasure and a repair have in common: the leader pauses writes and edits a copy of its folder, every member
-// stores the result, and a restore switches to it. ADR 101 has the reasons, and background/member-erasure.ts the part
-// of the members.
+// stores the result, and a restore switches to it. docs/design/erasure.md#erasure-in-a-cluster has the reasons, and
+// background/member-erasure.ts the part of the members.
 //
 // - Until the switch, a failure changes nothing.
 // - The pause is a lock in the memory of one leader's term. It ends with the call, its time limit, or that term.

@@ -1,4 +1,4 @@
-// Implements `node.watch` with `since`. See ADR 134.
+// Implements `node.watch` with `since`. See docs/design/clusters.md#watches.
 //
 // - It answers only from a state that has reached `since`, or that the leader has confirmed.
 // - It compares results only if the state at `since` is still the one that the caller has read. Otherwise it answers.

@@ -1,5 +1,5 @@
 // Implements `node.repair`: the node takes the leadership, and rewrites the history as an erasure does, without erasing
-// anything. See ADR 127.
+// anything. See docs/design/clusters.md#repairs.
 
 import { MemoirError, messageOf, type Abort } from '../../../core/facade.js';
 import { erasedBeforeSequences, type ErasableCopy } from '../../../store/facade.js';

@@ -1,5 +1,6 @@
 // A command that ends the process, or hangs until it is killed, does so again when the next start replays it. So a
-// starting node keeps a note of the command that it is running. A running node writes nothing. See ADR 086.
+// starting node keeps a note of the command that it is running. A running node writes nothing.
+// See docs/design/clusters.md#entries-that-halt-a-node.
 //
 // The note is `first-last`: the process ended within these entries. If the process before it ended in the same entry,
 // the term and the command's name follow. Only that is reported, because a single kill can hit any command.

@@ -1,5 +1,6 @@
 // An operator can reject an entry that halts the nodes. All members must agree, so each node stops before the entry
-// and reads ahead in the log for the leader's verdict. The first verdict counts. See ADR 078.
+// and reads ahead in the log for the leader's verdict. The first verdict counts.
+// See docs/design/clusters.md#entries-that-halt-a-node.
 
 import { MemoirError, show } from '../../../core/facade.js';
 import type { Entry } from '../../types.js';

@@ -1,4 +1,4 @@
-// What every member does for an erasure or a repair, also the leader. See ADR 101.
+// What every member does for an erasure or a repair, also the leader. See docs/design/erasure.md#erasure-in-a-cluster.
 //
 // - It stores the history that the leader offers, so that it needs no other node to install the erased snapshot.
 // - It keeps that history until a linearizable read shows that the snapshot will not come.

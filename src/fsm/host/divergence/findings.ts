@@ -1,4 +1,4 @@
-// What the members and the leader tell each other about their states. See ADR 111.
+// What the members and the leader tell each other about their states. See docs/design/clusters.md#divergence.
 //
 // - A finding is about one state of a member. It ends only when that state is replaced, or the member is removed.
 // - Every node stores all findings, and repeats them in its reports, so they outlast leaders and restarts.
@@ -86,7 +86,7 @@ export interface Judgement {
   readonly awaited: readonly string[];
   /** The indexes whose samples the members are to report. */
   readonly wanted: readonly number[];
-  /** True if the comparison leaves out the error texts of parked timers. See ADR 127. */
+  /** True if the comparison leaves out the error texts of parked timers. See docs/design/clusters.md#error-texts. */
   readonly omitsTexts?: boolean;
 }
 

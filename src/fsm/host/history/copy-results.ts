@@ -1,4 +1,5 @@
-// A node with an empty folder must not rerun old commands, because their handlers may have changed. See ADR 088.
+// A node with an empty folder must not rerun old commands, because their handlers may have changed.
+// See docs/design/clusters.md#new-nodes.
 //
 // - It stores nothing before the copy is committed, so a crash leaves it empty, and its next start copies again.
 // - It copies only a state that continues what the consensus library has delivered. The entries up to that state then

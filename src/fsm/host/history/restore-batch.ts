@@ -1,4 +1,5 @@
-// The batch with which a cluster takes over the history of a backup, or the state of a single store. See ADR 088.
+// The batch with which a cluster takes over the history of a backup, or the state of a single store.
+// See docs/design/clusters.md#restores-and-recoveries.
 
 import {
   releaseSequences,

@@ -1,6 +1,6 @@
 // Stages the history that a snapshot skips. Raft sends snapshots without asking, also those of a diverged leader. So
 // while the cluster has findings, a node trusts no such snapshot. It keeps its folder until it can copy the state of a
-// leader that is allowed to serve it. See ADR 111.
+// leader that is allowed to serve it. See docs/design/clusters.md#divergence.
 
 import { MemoirError } from '../../../core/facade.js';
 import { copyHistory, readWhole, summarizeSnapshot, type StagedHistory } from '../../../store/facade.js';

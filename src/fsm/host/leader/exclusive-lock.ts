@@ -17,7 +17,9 @@ interface ExclusiveLockParts extends TaskParts {
   readonly onChange: () => void;
 }
 
-/** Lets one task at a time work on the leader's state while no entry changes it. See ADR 099. */
+/**
+ * Lets one task at a time work on the leader's state while no entry changes it. See docs/design/clusters.md#write-sets.
+ */
 export class ExclusiveLock {
   /** While this is true, the leader must append no entry that makes a batch, except that of the task. */
   isHeld = false;

@@ -7,7 +7,10 @@ import type { Report } from './members.js';
 /** Raft takes no entries during a transfer, so attempts that keep failing must become rare. */
 const HANDOVER: Backoff = { firstMs: 500, maxMs: 30_000 };
 
-/** The leader's part in a divergence: it compares the members, and hands over if it is the wrong one. See ADR 111. */
+/**
+ * The leader's part in a divergence: it compares the members, and hands over if it is the wrong one. See
+ * docs/design/clusters.md#divergence.
+ */
 export class Referee {
   readonly #parts: TaskParts;
   #comparison: Comparison | undefined;

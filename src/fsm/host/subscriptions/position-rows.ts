@@ -1,4 +1,5 @@
-// The replicated positions of a cluster's subscriptions, and the entry that changes them. See ADR 078.
+// The replicated positions of a cluster's subscriptions, and the entry that changes them.
+// See docs/design/subscriptions.md#positions-in-a-cluster.
 
 import * as t from 'io-ts';
 

@@ -1,4 +1,4 @@
-// The subfolders that a node uses during a cluster-wide erasure. See ADR 101.
+// The subfolders that a node uses during a cluster-wide erasure. See docs/design/erasure.md#erasure-in-a-cluster.
 
 import type { ErasureFiles } from '../../../log/stored/node-log.js';
 import { copyContents } from '../backup/copy-contents.js';

@@ -112,7 +112,8 @@ export function entriesStart(bytes: Uint8Array): number {
  *
  * A disk writes each sector completely or not at all, but the sectors of one write in any order. So if the power fails
  * while a group is written over free space, later entries can be there without earlier ones. The sectors in between
- * still have the zeros of free space, which tells them from damage. etcd does the same, in `isTornEntry`. See ADR 019.
+ * still have the zeros of free space, which tells them from damage. etcd does the same, in `isTornEntry`.
+ * See docs/design/folders-and-backups.md#groups-over-free-space.
  *
  * @param after frames up to this offset are ignored
  */

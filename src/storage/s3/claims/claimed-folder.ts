@@ -1,4 +1,4 @@
-// One opening of a folder whose backup is claimed. ADR 090 has the reasons.
+// One opening of a folder whose backup is claimed. docs/design/folders-and-backups.md#claims has the reasons.
 //
 //   an empty folder:     wait for the holder -> download -> take the claim -> publish the files -> lock the folder
 //   a folder with data:  lock the folder -> check that it continues the backup -> wait for the holder -> take the claim

@@ -1,5 +1,5 @@
 // A write set is what a transaction has written on the leader, which the other nodes apply without running its body.
-// Its bytes are a header as JSON text, then a batch in the JSON codec. See ADR 099.
+// Its bytes are a header as JSON text, then a batch in the JSON codec. See docs/design/clusters.md#write-sets.
 
 import { ByteReader } from '../../../codecs/bytes/byte-reader.js';
 import { ByteWriter } from '../../../codecs/bytes/byte-writer.js';

@@ -16,7 +16,10 @@ import { platform } from '../../../platform/platform.js';
 import { SYNC } from '../../../platform/scheduling/pacer.js';
 import { TimeSlice } from '../../../platform/scheduling/time-slices.js';
 
-/** Computes write sets on the leader of a cluster, and applies them on all nodes at the same offset. See ADR 099. */
+/**
+ * Computes write sets on the leader of a cluster, and applies them on all nodes at the same offset. See
+ * docs/design/clusters.md#write-sets.
+ */
 export class WriteSets {
   readonly rebuilds: ClusterRebuilds;
   readonly #parts: FullParts;

@@ -1,4 +1,5 @@
-// Finds commands that cancel a correction, such as a form that sends back a wrong value that it has shown. See ADR 095.
+// Finds commands that cancel a correction, such as a form that sends back a wrong value that it has shown.
+// See docs/design/the-past.md#merging-a-replay.
 
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import { roleOf } from '../../../codecs/schema/table-roles.js';

@@ -1,4 +1,5 @@
-// Checks that a fork has the rows that the store would have had with the new handlers from the start. See ADR 063.
+// Checks that a fork has the rows that the store would have had with the new handlers from the start.
+// See docs/design/the-past.md#merging-a-replay.
 
 import type { Tables } from '../../../codecs/definitions/table-types.js';
 import { TIMERS_TABLE } from '../../../codecs/schema/table-roles.js';

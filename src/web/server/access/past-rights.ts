@@ -1,7 +1,8 @@
 // Decides which past versions of rows a user may see. A version is visible if it meets the user's present rule, and so
 // does the last version of the same row: the present one, or the one that was deleted. `past-rule.ts` says how related
 // rows count. Both versions of a deleted row must also have met the rule just before the deletion, and the related rows
-// of the same batch grant. If the key was inserted again, as by an undo, its newest row must be visible, too (ADR 107).
+// of the same batch grant. If the key was inserted again, as by an undo, its newest row must be visible, too
+// (docs/design/the-past.md#access-to-the-past).
 //
 // Invariants:
 // - Routes get old versions only through this class, which refuses a table whose past the user may not read.

@@ -6,7 +6,7 @@ import { fieldsIn } from './rule-tests.js';
 
 /**
  * Keeps a stream of `changes` after the boundaries of the tables that its rules read. It sends recorded changes, which
- * rules cannot judge by a recomputed past (ADR 110).
+ * rules cannot judge by a recomputed past (docs/design/the-past.md#the-recomputed-past).
  */
 export class StreamBoundary {
   readonly #reader: StateReader;

@@ -1,5 +1,6 @@
 // Scans the changes that lead from one past state to the next. Before the boundary of a recomputed table, those are
-// not the recorded ones, and a rule that mixed the two could show hidden rows (ADR 110).
+// not the recorded ones, and a rule that mixed the two could show hidden rows
+// (docs/design/the-past.md#the-recomputed-past).
 
 import { checked, type AnyBatch, type RowChange, type Steps } from '../../../core/facade.js';
 import { idOfAll } from '../../../query/facade.js';

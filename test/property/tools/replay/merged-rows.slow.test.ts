@@ -1,4 +1,5 @@
-// ADR 063: a merge after a replay gives the rows of a store that has run the fixed handlers all along, or is refused.
+// docs/design/the-past.md#merging-a-replay: a merge after a replay gives the rows of a store that has run the fixed
+// handlers all along, or is refused.
 import fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';

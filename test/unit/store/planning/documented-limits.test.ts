@@ -1,4 +1,5 @@
-// The limits that docs/operate/deploy.md and ADR 035 state, and their ways out.
+// The limits that docs/operate/deploy.md and docs/design/schemas-and-releases.md#limits-of-conversion state, and their
+// ways out.
 import { expect, it } from 'vitest';
 
 import { planRelease } from '../../../../src/entries/index.js';
