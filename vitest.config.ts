@@ -50,19 +50,22 @@ const reloading = [
 /** Integration tests of what differs between Chromium, Firefox and WebKit. */
 const webdriver = ['test/integration/browsers/*.test.ts'];
 
+/** Integration tests that have projects of their own, since they need a browser, a broker or a newer Node. */
+const otherHosts = ['test/integration/{in-chromium,kafka,sqlite}/**'];
+
 /** Tests of avsc, which needs a Buffer and generates code, and those that use ajv, which generates code, too. */
 const generating = ['**/*-avro.property.test.ts', '**/openapi.test.ts', '**/file/lock-watcher.test.ts'];
 
 /** Chromium has the same JavaScript engine as Node, so what matters is the platform and the bytes. */
 const browserTests = [
   'test/unit/codecs',
-  'test/property/codecs',
-  'test/property/store',
-  'test/property/features',
+  'test/random/property/codecs',
+  'test/random/property/store',
+  'test/random/property/features',
 ].flatMap(portableTests);
 
-const unitTests = ['test/*.test.ts', 'test/unit/**/*.test.ts'];
-const propertyTests = ['test/property/**/*.test.ts'];
+const unitTests = ['test/unit/**/*.test.ts'];
+const propertyTests = ['test/random/property/**/*.test.ts'];
 const cliTests = ['cli/{test,starter}/**/*.test.ts'];
 
 type Options = NonNullable<Exclude<TestProjectConfiguration, string | Function | Promise<unknown>>['test']>;
@@ -193,12 +196,12 @@ export default defineConfig({
         typecheck: {
           enabled: true,
           only: true,
-          include: ['test/types/**/*.test-d.ts'],
-          tsconfig: 'test/types/tsconfig.json',
+          include: ['test/unit/types/**/*.test-d.ts'],
+          tsconfig: 'test/unit/types/tsconfig.json',
         },
       }),
       compiled('csp', {
-        include: ['test/unit', 'test/property'].flatMap(portableTests),
+        include: ['test/unit', 'test/random/property'].flatMap(portableTests),
         exclude: [...slow, ...generating],
         isolate: false,
         setupFiles: ['no-code-generation', 'runs', 'check-stores', 'check-waits', 'check-warnings'].map(
@@ -210,22 +213,26 @@ export default defineConfig({
         testTimeout: 60_000 * effort,
       }),
       project('browser', {
-        include: [...browserTests, 'test/browser/*.test.ts'],
+        include: [...browserTests, 'test/integration/in-chromium/*.test.ts'],
         exclude: [...slow, ...generating],
         isolate: false,
         setupFiles: ['test/support/setup/runs.ts', 'test/support/setup/check-stores.ts'],
         testTimeout: 120_000,
         browser: inChromium(),
       }),
-      project('quota', { include: ['test/browser/quota/*.test.ts'], testTimeout: 120_000, browser: inChromium() }),
+      project('quota', {
+        include: ['test/integration/in-chromium/quota/*.test.ts'],
+        testTimeout: 120_000,
+        browser: inChromium(),
+      }),
       compiled('integration', {
         include: ['test/integration/**/*.test.ts'],
-        exclude: [...reloading, ...webdriver],
+        exclude: [...reloading, ...webdriver, ...otherHosts],
         isolate: false,
         execArgv: lateOptimization,
         globalSetup: [
           'test/support/setup/build-inspector-page.ts',
-          'test/differential/sql/install.ts',
+          'test/random/differential/sql/install.ts',
           'test/support/setup/start-postgres.ts',
         ],
         setupFiles: ['test/support/setup/check-stores.ts', 'test/support/setup/stop-waits.ts'],
@@ -239,25 +246,25 @@ export default defineConfig({
         testTimeout: 60_000,
       }),
       project('site', {
-        include: ['test/site/*.test.ts'],
-        globalSetup: ['test/site/build.ts'],
+        include: ['test/package/site/*.test.ts'],
+        globalSetup: ['test/package/site/build.ts'],
         testTimeout: 240_000,
         hookTimeout: 120_000,
       }),
       project('nextjs', {
-        include: ['test/nextjs/*.test.ts'],
-        globalSetup: ['test/nextjs/build.ts'],
+        include: ['test/package/nextjs/*.test.ts'],
+        globalSetup: ['test/package/nextjs/build.ts'],
         testTimeout: 240_000,
         hookTimeout: 60_000,
       }),
       project('kafka', {
-        include: ['test/kafka/*.test.ts'],
-        globalSetup: ['test/kafka/install.ts'],
+        include: ['test/integration/kafka/*.test.ts'],
+        globalSetup: ['test/integration/kafka/install.ts'],
         testTimeout: 600_000, // only to end a test that hangs
         hookTimeout: 60_000,
       }),
       compiled('sqlite', {
-        include: ['test/sqlite/*.test.ts'],
+        include: ['test/integration/sqlite/*.test.ts'],
         setupFiles: ['test/support/setup/check-stores.ts'],
         testTimeout: 240_000,
         hookTimeout: 60_000,
@@ -266,8 +273,8 @@ export default defineConfig({
       {
         test: {
           name: 'cluster',
-          include: ['test/cluster/*.test.ts'],
-          globalSetup: ['test/cluster/install.ts'],
+          include: ['test/package/cluster/*.test.ts'],
+          globalSetup: ['test/package/cluster/install.ts'],
           hookTimeout: 120_000, // hooks stop servers
           testTimeout: 600_000, // only to end a test that hangs
         },
@@ -275,8 +282,8 @@ export default defineConfig({
       {
         test: {
           name: 'mixed',
-          include: ['test/previous-release/mixed/*.test.ts'],
-          globalSetup: ['test/previous-release/mixed/install.ts', 'test/support/setup/start-postgres.ts'],
+          include: ['test/compatibility/previous-release/mixed/*.test.ts'],
+          globalSetup: ['test/compatibility/previous-release/mixed/install.ts', 'test/support/setup/start-postgres.ts'],
           hookTimeout: 120_000,
           testTimeout: 600_000,
         },
@@ -284,7 +291,7 @@ export default defineConfig({
       {
         test: {
           name: 'previous',
-          include: ['test/previous-release/*.test.ts'],
+          include: ['test/compatibility/previous-release/*.test.ts'],
           hookTimeout: 600_000,
           testTimeout: 600_000,
         },
@@ -292,28 +299,35 @@ export default defineConfig({
       {
         test: {
           name: 'containers',
-          include: ['test/containers/*.test.ts'],
-          globalSetup: ['test/containers/pack.ts'],
+          include: ['test/package/containers/*.test.ts'],
+          globalSetup: ['test/package/containers/pack.ts'],
           hookTimeout: 1_200_000, // hooks install packages and build images
           testTimeout: 900_000,
         },
       },
-      { test: { name: 'release', include: ['test/release/*.test.ts'], hookTimeout: 600_000, testTimeout: 600_000 } },
+      {
+        test: {
+          name: 'release',
+          include: ['test/package/release/*.test.ts'],
+          hookTimeout: 600_000,
+          testTimeout: 600_000,
+        },
+      },
       compiled('structures', {
-        include: ['test/{structures,crashes,simulations}/**/*.test.ts'],
+        include: ['test/random/{structures,crashes,simulations}/**/*.test.ts'],
         isolate: false,
         setupFiles: ['test/support/setup/check-stores.ts', 'test/support/setup/stop-waits.ts'],
         testTimeout: 240_000,
       }),
       compiled('model', {
-        include: ['test/model/**/*.test.ts'],
+        include: ['test/random/model/**/*.test.ts'],
         execArgv: lateOptimization,
-        globalSetup: ['test/differential/sql/install.ts'],
+        globalSetup: ['test/random/differential/sql/install.ts'],
         testTimeout: 0, // each step of a program has a time limit
       }),
       compiled('differential', {
-        include: ['test/differential/**/*.test.ts'],
-        globalSetup: ['test/differential/build.ts', 'test/differential/sql/install.ts'],
+        include: ['test/random/differential/**/*.test.ts'],
+        globalSetup: ['test/random/differential/build.ts', 'test/random/differential/sql/install.ts'],
         setupFiles: ['test/support/setup/runs.ts', 'test/support/setup/check-stores.ts'],
         testTimeout: 120_000 * effort,
       }),

@@ -1,4 +1,4 @@
-// Answers questions about the table in stages.mjs, for .ci/run, the workflow and test/gate.slow.test.ts.
+// Answers questions about the table in stages.mjs, for .ci/run, the workflow and test/unit/repository/gate.slow.test.ts.
 //
 //   names NAME...    the stages that these stages and groups stand for
 //   touched          the subject stages for the changed paths on the standard input, one on each line

@@ -65,7 +65,7 @@ export const DEFAULT = {
   },
   package: {
     budget: 200,
-    covers: ['scripts/smoke/', 'test/api-report/'],
+    covers: ['scripts/smoke/', 'test/package/api-report/'],
     steps: [
       'pack',
       'step npm run -s check:api',
@@ -82,14 +82,22 @@ export const DEFAULT = {
     covers: ['docs/', 'README.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md'],
     steps: [
       'fast_compilers',
-      [slow('test/docs.', 'test/first-programs.', 'test/gate.', 'test/unit/examples/recipes.'), types('test/types/')],
+      [
+        slow(
+          'test/unit/repository/docs.',
+          'test/unit/repository/first-programs.',
+          'test/unit/repository/gate.',
+          'test/unit/examples/recipes.',
+        ),
+        types('test/unit/types/'),
+      ],
     ],
   },
   models: {
     budget: 390,
     needs: ['compiler'],
     // Each has one long file, which would leave a core idle.
-    steps: [[structures('test/crashes/'), modelsWithFewSeeds('test/model/')]],
+    steps: [[structures('test/random/crashes/'), modelsWithFewSeeds('test/random/model/')]],
   },
   deployments: {
     budget: 240,
@@ -108,7 +116,7 @@ export const DEFAULT = {
         'test/integration/storage/file/file-log-kill.',
         'test/integration/store/store-crash.',
       ),
-      cluster('test/cluster/operations.', 'test/cluster/one-deploy.'),
+      cluster('test/package/cluster/operations.', 'test/package/cluster/one-deploy.'),
     ],
   },
 };
@@ -117,27 +125,38 @@ export const DEFAULT = {
 export const SUBJECTS = {
   engine: {
     budget: 300,
-    covers: ['src/query/', 'test/differential/', 'test/structures/'],
+    covers: ['src/query/', 'test/random/differential/', 'test/random/structures/'],
     needs: ['compiler', 'use_go'],
     steps: [
-      slow('test/unit/engine/', 'test/unit/txn/', 'test/unit/platform/', 'test/property/engine/'),
-      structures('test/structures/'),
-      differential('test/differential/'),
+      slow('test/unit/engine/', 'test/unit/txn/', 'test/unit/platform/', 'test/random/property/engine/'),
+      structures('test/random/structures/'),
+      differential('test/random/differential/'),
     ],
   },
   codecs: {
     budget: 200,
-    covers: ['src/codecs/', 'src/query/', 'src/features/snapshots/', 'test/unit/codecs/', 'test/property/codecs/'],
+    covers: [
+      'src/codecs/',
+      'src/query/',
+      'src/features/snapshots/',
+      'test/unit/codecs/',
+      'test/random/property/codecs/',
+    ],
     needs: ['chromium'],
     steps: [
       'fast_compilers',
-      slow('test/unit/codecs/', 'test/property/codecs/', 'test/type-budget.', 'test/completions.'),
+      slow(
+        'test/unit/codecs/',
+        'test/random/property/codecs/',
+        'test/unit/repository/type-budget.',
+        'test/unit/repository/completions.',
+      ),
       // The parts that generate code, and those that read and write bytes. The stage `hosts` runs the rest.
-      `on_newest tests csp test/{unit,property}/codecs/{avro,json,shapes,values}/ test/unit/core/core-store \
+      `on_newest tests csp test/{unit,random/property}/codecs/{avro,json,shapes,values}/ test/unit/core/core-store \
         test/unit/{codecs/standard-schema/compile-zod,engine/tables/row-prefetch,query/group-keys} \
-        test/property/{codecs/generated-code,features/snapshots/ordered-rows,query/queries,store/selective-reads}`,
-      `on_lts tests browser test/{unit,property}/codecs/{avro,bytes,json,keys,values}/ \
-        test/property/{features/snapshots/snapshot,store/durable-store}`,
+        test/random/property/{codecs/generated-code,features/snapshots/ordered-rows,query/queries,store/selective-reads}`,
+      `on_lts tests browser test/{unit,random/property}/codecs/{avro,bytes,json,keys,values}/ \
+        test/random/property/{features/snapshots/snapshot,store/durable-store}`,
     ],
   },
   stores: {
@@ -163,13 +182,13 @@ export const SUBJECTS = {
       'docs/operate/backups.md',
       'docs/recipes/sqlite.md',
       'docs/storage/shared-log.md',
-      'test/sqlite/',
+      'test/integration/sqlite/',
     ],
     needs: ['servers'],
     steps: [
       slow('test/unit/storage/'),
       integration('test/integration/storage/', 'test/integration/log/'),
-      suite('on_lts tests', ['sqlite'])('test/sqlite/'), // the oldest Node lacks node:sqlite
+      suite('on_lts tests', ['sqlite'])('test/integration/sqlite/'), // the oldest Node lacks node:sqlite
     ],
   },
   tenants: {
@@ -190,17 +209,17 @@ export const SUBJECTS = {
       'src/web/server/cluster/',
       'cli/src/',
       'examples/recipes/lock-service.ts',
-      'test/cluster/',
+      'test/package/cluster/',
     ],
     needs: ['servers'],
     steps: [
       'pack',
       'check_go raftd',
-      slow('test/unit/fsm/', 'test/property/fsm/', 'test/unit/tools/testing/'),
-      structures('test/simulations/tools/'),
+      slow('test/unit/fsm/', 'test/random/property/fsm/', 'test/unit/tools/testing/'),
+      structures('test/random/simulations/tools/'),
       integration('test/integration/fsm/'),
       "raftd_tests -run '^$'", // only compiles, which would take the processors from the nodes
-      ['raftd_tests', cluster('test/cluster/')], // both mostly wait for elections
+      ['raftd_tests', cluster('test/package/cluster/')], // both mostly wait for elections
     ],
   },
   web: {
@@ -216,9 +235,9 @@ export const SUBJECTS = {
     ],
     needs: ['servers', 'chromium'],
     steps: [
-      slow('test/unit/web/', 'test/property/web/'),
-      structures('test/simulations/'),
-      inChromium('test/browser/'),
+      slow('test/unit/web/', 'test/random/property/web/'),
+      structures('test/random/simulations/'),
+      inChromium('test/integration/in-chromium/'),
       integration('test/integration/web/', 'test/integration/network/'),
     ],
   },
@@ -227,7 +246,7 @@ export const SUBJECTS = {
     covers: ['cli/src/', 'cli/test/support/', 'src/tools/'],
     needs: ['servers', 'chromium'],
     steps: [
-      slow('cli/test/', 'test/unit/tools/', 'test/property/tools/'),
+      slow('cli/test/', 'test/unit/tools/', 'test/random/property/tools/'),
       integration('test/integration/cli/', 'test/integration/tools/'),
     ],
   },
@@ -240,18 +259,18 @@ export const SUBJECTS = {
       'src/tools/lifecycle/',
       'src/tools/s3/',
       'docs/operate/supervisor.md',
-      'test/cluster/',
+      'test/package/cluster/',
     ],
     needs: ['servers', 'use_compose'],
     steps: [
       'pack',
       integration('test/integration/starter-soak.', 'test/integration/starter-compose.'),
       cluster(
-        'test/cluster/deploys.',
-        'test/cluster/lost-machine.',
-        'test/cluster/missing-volume.',
-        'test/cluster/starter.',
-        'test/cluster/unattended.',
+        'test/package/cluster/deploys.',
+        'test/package/cluster/lost-machine.',
+        'test/package/cluster/missing-volume.',
+        'test/package/cluster/starter.',
+        'test/package/cluster/unattended.',
       ),
     ],
   },
@@ -279,10 +298,10 @@ export const SUBJECTS = {
   },
   seeds: {
     budget: 150,
-    covers: ['src/features/', 'src/fsm/', 'src/projections/', 'src/tenants/', 'test/model/'],
+    covers: ['src/features/', 'src/fsm/', 'src/projections/', 'src/tenants/', 'test/random/model/'],
     needs: ['compiler'],
     // The models that call `seedCount`. The others need all their seeds to reach their rare cases, or have few.
-    steps: ['on_lts tests model test/model/{chains,nodes,releases,writers}/'],
+    steps: ['on_lts tests model test/random/model/{chains,nodes,releases,writers}/'],
   },
 };
 
@@ -303,7 +322,7 @@ export const NIGHTLY = {
       suite('tests', ['webdriver'])('test/integration/browsers/'),
       'tests integration examples/tutorial',
       'tests csp',
-      'tests browser test/{unit,property}/',
+      'tests browser test/{unit,random/property}/',
       'on_oldest tests slow --project isolated',
       'on_newest counted test -s --',
     ],
@@ -314,21 +333,21 @@ export const NIGHTLY = {
     steps: [
       'pack',
       'step env MEMOIR_NEWEST_NODE="$TOOLS/node-$NEWEST_NODE/bin/node" npm run -s smoke -- "$tarball"',
-      suite('tests', ['nextjs'])('test/nextjs/'),
+      suite('tests', ['nextjs'])('test/package/nextjs/'),
       'on_lts step npm run -s release',
-      suite('on_lts tests', ['release'])('test/release/'),
+      suite('on_lts tests', ['release'])('test/package/release/'),
       'on_newest step npm run -s check:package',
     ],
   },
   windows: {
-    covers: ['test/windows/'],
+    covers: ['test/integration/windows/'],
     needs: ['debian wine wine64'],
     steps: ['pack', 'step npm run -s test:windows -- "$tarball"'],
   },
   site: {
     covers: ['site/'],
     needs: ['chromium'],
-    steps: ['step npm run -s docs:check', suite('tests', ['site'])('test/site/')], // the project builds the site
+    steps: ['step npm run -s docs:check', suite('tests', ['site'])('test/package/site/')], // the project builds the site
   },
   benchmarks: {
     needs: ['use_go'],
@@ -341,9 +360,9 @@ export const NIGHTLY = {
     ],
   },
   kafka: {
-    covers: ['test/kafka/'],
+    covers: ['test/integration/kafka/'],
     needs: ['debian default-jre-headless maven kcat postgresql'],
-    steps: [suite('on_newest tests', ['kafka'])('test/kafka/')], // the client needs that Node
+    steps: [suite('on_newest tests', ['kafka'])('test/integration/kafka/')], // the client needs that Node
   },
   databases: {
     needs: ['servers', 'use_newest_databases'],
@@ -355,22 +374,22 @@ export const NIGHTLY = {
     ],
   },
   images: {
-    covers: ['test/containers/'],
+    covers: ['test/package/containers/'],
     needs: ['namespaces', 'debian buildah curl iproute2 openssl procps', 'use_debian_root', 'use_go', 'use_compose'],
-    steps: ['pack', inContainers('test/containers/images.')],
+    steps: ['pack', inContainers('test/package/containers/images.')],
   },
   systemd: {
-    covers: ['test/containers/'],
+    covers: ['test/package/containers/'],
     needs: ['namespaces', 'debian curl iproute2 procps systemd-container', 'use_debian_root'],
-    steps: ['pack', inContainers('test/containers/systemd.')],
+    steps: ['pack', inContainers('test/package/containers/systemd.')],
   },
   previous: {
-    covers: ['test/previous-release/'],
+    covers: ['test/compatibility/previous-release/'],
     needs: ['servers'],
     steps: [
       'pack',
-      suite('on_lts tests', ['previous'])('test/previous-release/'),
-      suite('on_lts tests', ['mixed'])('test/previous-release/mixed/'),
+      suite('on_lts tests', ['previous'])('test/compatibility/previous-release/'),
+      suite('on_lts tests', ['mixed'])('test/compatibility/previous-release/mixed/'),
     ],
   },
 };

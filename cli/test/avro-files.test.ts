@@ -14,7 +14,7 @@ import { memoir, memoirIn, root } from './support/memoir.js';
 import { events, modulePath, tables, type Order } from './support/order-store.js';
 import { readRows } from './support/read-file.js';
 
-const fixture = (name: string) => readFileSync(join(root, `test/golden/fastavro/${name}.avro`));
+const fixture = (name: string) => readFileSync(join(root, `test/compatibility/golden/fastavro/${name}.avro`));
 const SYNC = '0123456789abcdef';
 const ORDERS = [
   {
@@ -198,7 +198,7 @@ describe('import of an unreadable Avro file', () => {
     ['unsupported Avro codec "bzip2"', fixture('orders-bzip2')],
     ['is not an Avro container file', Buffer.from('id,status\n')],
     ['invalid Avro schema', containerHead('{"type":"record","name":"a"}', {}).bytes],
-    ['is a log or snapshot', readFileSync(join(root, 'test/golden/node/log-0000000000000005.avro'))],
+    ['is a log or snapshot', readFileSync(join(root, 'test/compatibility/golden/node/log-0000000000000005.avro'))],
     ['checksum does not match', changed('snappy', -17, 0)],
     ['sync marker does not match', changed('null', -1, 0)],
     ['data after its last record', changed('null', 0, 0)],

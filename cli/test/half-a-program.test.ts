@@ -6,7 +6,7 @@ import { event, projection, upgrade } from 'memoir';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import * as z from 'zod';
 
-import type { Row } from '../../test/model/harness/store-types.js';
+import type { Row } from '../../test/random/model/harness/store-types.js';
 import { testFolder } from '../../test/support/folders/temporary-folders.js';
 import { emit, put, releaseFolder, rowsOf, rowsWith, text } from '../../test/support/stores/releases.js';
 import { memoir, valuesIn } from './support/memoir.js';

@@ -68,7 +68,7 @@ describe('memoir info', () => {
 
   it.each(['release-8270c26', 'release-81871ed'])('reads the folders of %s', async (release) => {
     for (const codec of ['avro', 'json'])
-      for (const name of readdirSync(join(root, 'test/golden', release, codec))) {
+      for (const name of readdirSync(join(root, 'test/compatibility/golden', release, codec))) {
         if (name.includes('.')) continue;
         const dir = golden(`${release}/${codec}/${name}`);
         expect((await memoir('info', dir)).out, name).toContain('table    orders: id (key)');

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 
 import { shop, sqlOn } from './support/shop-store.js';
 
-// test/differential/sql compares random statements with SQLite. These are the cases that it cannot have.
+// test/random/differential/sql compares random statements with SQLite. These are the cases that it cannot have.
 const { rows, names } = shop();
 
 describe('SQL', () => {

@@ -1,4 +1,4 @@
-// `memoir supervise` and `memoir deploy`, with fake servers. test/cluster/deploys.test.ts has real ones.
+// `memoir supervise` and `memoir deploy`, with fake servers. test/package/cluster/deploys.test.ts has real ones.
 import { once } from 'node:events';
 import { existsSync, statSync } from 'node:fs';
 import { connect } from 'node:net';

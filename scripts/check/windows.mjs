@@ -1,4 +1,4 @@
-// Installs the package in an empty folder, and runs test/windows/folder-life.mjs there on the Windows build of Node: on
+// Installs the package in an empty folder, and runs test/integration/windows/folder-life.mjs there on the Windows build of Node: on
 // Windows itself, or else under Wine. The argument is a tarball; without one, it builds and packs.
 import { execSync, spawnSync } from 'node:child_process';
 import {
@@ -37,7 +37,7 @@ function install() {
   const tarball = process.argv[2] ?? join(root, npm('pack', root));
   mkdirSync(project, { recursive: true });
   copyFileSync(tarball, join(project, 'memoir.tgz'));
-  cpSync(join(root, 'test/windows'), project, { recursive: true });
+  cpSync(join(root, 'test/integration/windows'), project, { recursive: true });
   writeFileSync(join(project, 'package.json'), '{ "private": true }');
   const peers = ['io-ts', 'fp-ts', 'rxjs'].map((name) => `${name}@${manifest.devDependencies[name]}`);
   // Only with --force does npm install a package for another system.

@@ -5,7 +5,7 @@ import { expect, it } from 'vitest';
 
 import { memoir, root } from '../../cli/test/support/memoir.js';
 import { testFolder } from '../support/folders/temporary-folders.js';
-import { composeSpecs } from '../cluster/starter/manifests.js';
+import { composeSpecs } from '../package/cluster/starter/manifests.js';
 
 /** These must match the volumes, secrets and services, so the Compose file sets them. */
 const FIXED = ['DATA_DIR', 'MEMBERS', 'NODE_ID', 'TLS_DIR'];

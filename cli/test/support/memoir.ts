@@ -62,9 +62,9 @@ export function valuesIn<A = Readonly<Record<string, unknown>>>({ out }: Ended):
     .map((line) => JSON.parse(line) as A);
 }
 
-/** A copy of a folder in test/golden. */
+/** A copy of a folder in test/compatibility/golden. */
 export function golden(path: string): string {
   const dir = join(testFolder(), 'data');
-  cpSync(join(root, 'test/golden', path), dir, { recursive: true });
+  cpSync(join(root, 'test/compatibility/golden', path), dir, { recursive: true });
   return dir;
 }

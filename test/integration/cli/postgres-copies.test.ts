@@ -80,7 +80,7 @@ async function filled(log: LogPlan) {
   return program;
 }
 
-const goldenFiles = readdirSync(join(root, 'test/golden'), { recursive: true, encoding: 'utf8' });
+const goldenFiles = readdirSync(join(root, 'test/compatibility/golden'), { recursive: true, encoding: 'utf8' });
 const goldenFolders = new Set(
   goldenFiles.filter((file) => /log-\d{16}\.avro$/.test(file)).map((file) => dirname(file)),
 );

@@ -5,19 +5,19 @@ import { expect, it } from 'vitest';
 
 import { fileLog } from '../../../src/entries/log-file.js';
 import { controlIn, decodeEnvelope, encodeEnvelope, toJson } from '../../../src/fsm/host/envelope.js';
-import golden from '../../golden/cluster-entries.json' with { type: 'json' };
-import { shared } from '../../golden/generators/nodes/cluster.js';
-import { erasing } from '../../golden/generators/nodes/erased-node.js';
-import { second } from '../../golden/generators/nodes/node.js';
-import prepared from '../../golden/prepared-entries.json' with { type: 'json' };
-import { rebuilt } from '../../golden/generators/nodes/prepared.js';
-import recorded from '../../golden/recording-entries.json' with { type: 'json' };
-import { recording } from '../../golden/generators/nodes/recording.js';
-import killed from '../../golden/killed-activation-5d8b234/cluster.json' with { type: 'json' };
-import { program } from '../../golden/generators/releases/killed-activation-5d8b234.js';
+import golden from '../../compatibility/golden/cluster-entries.json' with { type: 'json' };
+import { shared } from '../../compatibility/golden/generators/nodes/cluster.js';
+import { erasing } from '../../compatibility/golden/generators/nodes/erased-node.js';
+import { second } from '../../compatibility/golden/generators/nodes/node.js';
+import prepared from '../../compatibility/golden/prepared-entries.json' with { type: 'json' };
+import { rebuilt } from '../../compatibility/golden/generators/nodes/prepared.js';
+import recorded from '../../compatibility/golden/recording-entries.json' with { type: 'json' };
+import { recording } from '../../compatibility/golden/generators/nodes/recording.js';
+import killed from '../../compatibility/golden/killed-activation-5d8b234/cluster.json' with { type: 'json' };
+import { program } from '../../compatibility/golden/generators/releases/killed-activation-5d8b234.js';
 import { decoded, follower as followerWith, testCluster, upgradeOf } from '../../support/state-machines/nodes.js';
 
-const GOLDEN = join(import.meta.dirname, '../../golden');
+const GOLDEN = join(import.meta.dirname, '../../compatibility/golden');
 const { hash, oldest, entries } = JSON.parse(readFileSync(join(GOLDEN, 'node-entries.json'), 'utf8')) as {
   hash: string;
   oldest: number;

@@ -7,9 +7,9 @@ import { ByteReader } from '../../../src/codecs/bytes/byte-reader.js';
 import { createFsm, type Entry } from '../../../src/entries/fsm.js';
 import { fileLog } from '../../../src/entries/log-file.js';
 import { localCluster } from '../../../src/tools/testing/local-cluster.js';
-import { program, summaryOf } from '../../golden/generators/nodes/rules-e1a2723.js';
-import golden from '../../golden/rules-e1a2723.json' with { type: 'json' };
-import switched from '../../golden/switched-8.json' with { type: 'json' };
+import { program, summaryOf } from '../../compatibility/golden/generators/nodes/rules-e1a2723.js';
+import golden from '../../compatibility/golden/rules-e1a2723.json' with { type: 'json' };
+import switched from '../../compatibility/golden/switched-8.json' with { type: 'json' };
 import { decoded, follower, testCluster, upgradeOf } from '../../support/state-machines/nodes.js';
 
 /** The commands that the current rules reject. */

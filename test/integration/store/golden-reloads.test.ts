@@ -6,15 +6,15 @@ import { describe, expect, it } from 'vitest';
 import { avro } from '../../../src/entries/avro.js';
 import { json, type LogPlan } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/entries/log-file.js';
-import { eventTables, goldenEvents } from '../../golden/generators/formats/event-history.js';
-import { goldenTables } from '../../golden/generators/formats/history.js';
-import { streamOptions } from '../../golden/generators/formats/stream-history.js';
-import { first, second } from '../../golden/generators/formats/three-releases.js';
-import { timerOptions } from '../../golden/generators/formats/timer-history.js';
-import { program, projections } from '../../golden/generators/releases/projections.js';
-import { definitions } from '../../golden/generators/releases/release.js';
-import { program as payments } from '../../golden/generators/releases/rollback-9458382.js';
-import { shop } from '../../golden/generators/releases/shop-b1932b6.js';
+import { eventTables, goldenEvents } from '../../compatibility/golden/generators/formats/event-history.js';
+import { goldenTables } from '../../compatibility/golden/generators/formats/history.js';
+import { streamOptions } from '../../compatibility/golden/generators/formats/stream-history.js';
+import { first, second } from '../../compatibility/golden/generators/formats/three-releases.js';
+import { timerOptions } from '../../compatibility/golden/generators/formats/timer-history.js';
+import { program, projections } from '../../compatibility/golden/generators/releases/projections.js';
+import { definitions } from '../../compatibility/golden/generators/releases/release.js';
+import { program as payments } from '../../compatibility/golden/generators/releases/rollback-9458382.js';
+import { shop } from '../../compatibility/golden/generators/releases/shop-b1932b6.js';
 import { testFolder } from '../../support/folders/temporary-folders.js';
 import { root } from '../../support/repository/repository.js';
 import { events, tables } from '../../support/stores/ledger.js';
@@ -59,7 +59,7 @@ describe('opening, a reload and a reload after an erasure give the same state', 
 
   it.each(cases)('for %s with %s', async (folder, _, options) => {
     const dir = testFolder();
-    cpSync(join(root, 'test/golden', folder), dir, { recursive: true });
+    cpSync(join(root, 'test/compatibility/golden', folder), dir, { recursive: true });
     const log = fileLog({ dir, codec: folder.includes('/json') ? json : avro });
     await expectEqualStates(options, log);
     const files = readdirSync(dir);

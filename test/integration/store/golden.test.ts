@@ -6,14 +6,18 @@ import { describe, expect, it } from 'vitest';
 import { avro } from '../../../src/entries/avro.js';
 import { createStore, json, openStore, readSnapshot } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/entries/log-file.js';
-import { eraseSome } from '../../golden/generators/formats/erased-history.js';
-import { eventsInMemory, eventTables, goldenEvents } from '../../golden/generators/formats/event-history.js';
-import { goldenTables, inMemory } from '../../golden/generators/formats/history.js';
-import { streamOptions } from '../../golden/generators/formats/stream-history.js';
+import { eraseSome } from '../../compatibility/golden/generators/formats/erased-history.js';
+import {
+  eventsInMemory,
+  eventTables,
+  goldenEvents,
+} from '../../compatibility/golden/generators/formats/event-history.js';
+import { goldenTables, inMemory } from '../../compatibility/golden/generators/formats/history.js';
+import { streamOptions } from '../../compatibility/golden/generators/formats/stream-history.js';
 import { suiteFolder } from '../../support/folders/temporary-folders.js';
 import { root } from '../../support/repository/repository.js';
 
-const golden = join(root, 'test/golden');
+const golden = join(root, 'test/compatibility/golden');
 const CURRENT_FORMAT = 'format-2';
 const formats = readdirSync(golden).filter((name) => name.startsWith('format-'));
 const cases = formats.flatMap((format) => [avro, json].map((codec) => [format, codec.name, codec] as const));

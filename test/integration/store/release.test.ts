@@ -12,11 +12,11 @@ import {
   folders,
   openFolder,
   write,
-} from '../../golden/generators/releases/release.js';
+} from '../../compatibility/golden/generators/releases/release.js';
 import { suiteFolder } from '../../support/folders/temporary-folders.js';
 import { root } from '../../support/repository/repository.js';
 
-const golden = join(root, 'test/golden');
+const golden = join(root, 'test/compatibility/golden');
 const releases = readdirSync(golden).filter((name) => name.startsWith('release-'));
 
 const temporary = suiteFolder();

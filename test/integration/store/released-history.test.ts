@@ -13,7 +13,7 @@ import { root } from '../../support/repository/repository.js';
 
 function copyOf(name: string) {
   const dir = testFolder();
-  cpSync(join(root, 'test/golden', name), dir, { recursive: true });
+  cpSync(join(root, 'test/compatibility/golden', name), dir, { recursive: true });
   const errors: unknown[] = [];
   const files = (kind: string) => readdirSync(dir).filter((file) => file.startsWith(kind));
   return {

@@ -5,11 +5,11 @@ import { createStore, openStore, readSnapshot } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 import { describe, expect, it, vi } from 'vitest';
 
-import { program, projections, takings } from '../../golden/generators/releases/projections.js';
+import { program, projections, takings } from '../../compatibility/golden/generators/releases/projections.js';
 import { testFolder } from '../../support/folders/temporary-folders.js';
 import { root } from '../../support/repository/repository.js';
 
-const golden = join(root, 'test/golden/projections-9f0e254');
+const golden = join(root, 'test/compatibility/golden/projections-9f0e254');
 const snapshotOf = (name: string) => readSnapshot(new Uint8Array(readFileSync(join(golden, `${name}.avro`))));
 const migrate = { votes: { 2: (row: { cents: number }) => ({ ...row, cents: 100 * row.cents }) } };
 

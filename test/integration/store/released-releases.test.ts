@@ -7,10 +7,10 @@ import { describe, expect, it } from 'vitest';
 import { avro } from '../../../src/entries/avro.js';
 import { effects, event, json, table } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/entries/log-file.js';
-import { first, second } from '../../golden/generators/formats/three-releases.js';
+import { first, second } from '../../compatibility/golden/generators/formats/three-releases.js';
 import { dataIn, openRelease, releaseFolder, rowsOf } from '../../support/stores/releases.js';
 import { root } from '../../support/repository/repository.js';
-import type { Row, Store } from '../../model/harness/store-types.js';
+import type { Row, Store } from '../../random/model/harness/store-types.js';
 
 const folders = ['releases-50a5953', 'releases-6', 'releases-7', 'releases-81871ed'];
 const cases = folders.flatMap((folder) =>
@@ -22,7 +22,7 @@ const retired = ['tasks.tel', 'tasks.note', 'tasks.old', 'Paid', 'Settled'];
 
 function copiedLog({ folder, codec, hasSnapshot }: (typeof cases)[number]) {
   const { dir } = releaseFolder();
-  cpSync(join(root, 'test/golden', folder, codec.name), dir, { recursive: true });
+  cpSync(join(root, 'test/compatibility/golden', folder, codec.name), dir, { recursive: true });
   if (!hasSnapshot) for (const file of readdirSync(dir)) if (file.startsWith('snapshot')) rmSync(join(dir, file));
   return fileLog({ dir, codec });
 }
@@ -75,7 +75,7 @@ it("an existing migration step that spreads a row sees removed fields, but not i
 
 it('converts and erases a delivery that a snapshot of 50a5953 has under a former name', async () => {
   const { dir, run, bytes } = releaseFolder();
-  cpSync(join(root, 'test/golden/deliveries-50a5953'), dir, { recursive: true });
+  cpSync(join(root, 'test/compatibility/golden/deliveries-50a5953'), dir, { recursive: true });
   const personal = { table: 'users', key: 'who', fields: { to: 'gone' } } as const;
   const Invited = event(t.strict({ who: t.string, to: t.string }), { fields: { to: { aliases: ['mail'] } }, personal });
   const on = { Invited: () => Promise.reject(new Error('down')) };

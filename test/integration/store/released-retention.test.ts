@@ -8,7 +8,7 @@ import { describe, expect, it } from 'vitest';
 
 import { DEFAULT_KEEP } from '../../../src/log/retention/retention-options.js';
 import { FOR_TOOL } from '../../../src/store/full-settings.js';
-import { goldenTables } from '../../golden/generators/formats/history.js';
+import { goldenTables } from '../../compatibility/golden/generators/formats/history.js';
 import { testFolder } from '../../support/folders/temporary-folders.js';
 import { root } from '../../support/repository/repository.js';
 import { tables as ledgerTables } from '../../support/stores/ledger.js';
@@ -23,7 +23,7 @@ describe.each([
   /** Appends batches, and saves enough snapshots for old ones to be deleted. Returns the oldest that is left. */
   async function oldestAfter(batches: number, options: object = {}): Promise<number> {
     const dir = testFolder();
-    cpSync(join(root, 'test/golden', name), dir, { recursive: true });
+    cpSync(join(root, 'test/compatibility/golden', name), dir, { recursive: true });
     const log = fileLog({ dir, fsync: 'never', segmentBytes: 10_000, snapshotEvery: { batches: 50_000 } });
     await using store = await openStore({ tables: { ...tables, counters }, log, mode: 'production', ...options });
     const count = () => store.transact((tx) => void tx.counters.put({ id: 0, n: tx.nextId('n') }));

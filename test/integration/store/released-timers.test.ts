@@ -6,7 +6,11 @@ import { describe, expect, it } from 'vitest';
 import { avro } from '../../../src/entries/avro.js';
 import { json, listTimers, openStore } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/entries/log-file.js';
-import { commandTimerOptions, timerOptions, writeTimers } from '../../golden/generators/formats/timer-history.js';
+import {
+  commandTimerOptions,
+  timerOptions,
+  writeTimers,
+} from '../../compatibility/golden/generators/formats/timer-history.js';
 import { root } from '../../support/repository/repository.js';
 import { releaseFolder } from '../../support/stores/releases.js';
 
@@ -15,7 +19,7 @@ const cases = ['timers-6', 'timers-81871ed'].flatMap((folder) => [avro, json].ma
 describe.each(cases)('$folder with rows as $codec.name', ({ folder, codec }) => {
   it.each([true, false])('has all timers, and fires them (with its snapshot: %s)', async (hasSnapshot) => {
     const { dir } = releaseFolder();
-    cpSync(join(root, 'test/golden', folder, codec.name), dir, { recursive: true });
+    cpSync(join(root, 'test/compatibility/golden', folder, codec.name), dir, { recursive: true });
     if (!hasSnapshot) rmSync(join(dir, 'snapshot-0000000000000005.avro'));
     await using store = await openStore({ ...timerOptions, log: fileLog({ dir, codec }), clock: () => 6000 });
     expect(listTimers(store.now())).toMatchObject([
@@ -32,7 +36,7 @@ it.each([avro, json])(
   'runs the stored timers of commands, and erases their inputs, with rows as $name',
   async (codec) => {
     const { dir } = releaseFolder();
-    cpSync(join(root, 'test/golden/command-timers', codec.name), dir, { recursive: true });
+    cpSync(join(root, 'test/compatibility/golden/command-timers', codec.name), dir, { recursive: true });
     await using store = await openStore({ ...commandTimerOptions, log: fileLog({ dir, codec }), clock: () => 6000 });
     expect(listTimers(store.now())).toMatchObject([
       { key: 'parked', command: 'greet', parked: { error: 'a bug' } },

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 
 import { event } from '../../../src/entries/index.js';
-import { programs } from '../../golden/generators/releases/warned-e1a2723.js';
-import type { Row } from '../../model/harness/store-types.js';
+import { programs } from '../../compatibility/golden/generators/releases/warned-e1a2723.js';
+import type { Row } from '../../random/model/harness/store-types.js';
 import { dataIn, releaseFolder, rowsOf } from '../../support/stores/releases.js';
 
 const { options, emails, addresses } = programs();
@@ -14,7 +14,7 @@ const { options, emails, addresses } = programs();
 describe.each(['log', 'snapshot'])('a folder of 0.12 with its rows in the %s opens whole', (kind) => {
   function copyOf(name: string) {
     const folder = releaseFolder();
-    cpSync(join(import.meta.dirname, '../../golden/warned-e1a2723', `${name}-${kind}`), folder.dir, {
+    cpSync(join(import.meta.dirname, '../../compatibility/golden/warned-e1a2723', `${name}-${kind}`), folder.dir, {
       recursive: true,
     });
     return folder;

@@ -14,7 +14,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import * as z from 'zod';
 
 import { memoir, memoirIn, valuesIn } from '../../../cli/test/support/memoir.js';
-import type { Row, Tx } from '../../model/harness/store-types.js';
+import type { Row, Tx } from '../../random/model/harness/store-types.js';
 import { testFolder } from '../../support/folders/temporary-folders.js';
 import { builtBy, copiesIn, copyTables, type Copies } from '../../support/projections/copies.js';
 import { sender } from '../../support/servers/recorded-shop.js';

@@ -58,7 +58,7 @@ it('completes a deletion that a crash has interrupted', async () => {
 
 it('refuses the name in a stored tombstone, until a restore puts a store there', async () => {
   const { dir, logs } = await rootWith('other');
-  cpSync(join(root, 'test/golden/deleted-tenant'), dir, { recursive: true });
+  cpSync(join(root, 'test/compatibility/golden/deleted-tenant'), dir, { recursive: true });
   const first = await openTeams(logs);
   await expect(first.teams.create('Acme')).rejects.toMatchObject({ reason: 'StoreDeleted' });
   await first.add('acme', '1');

@@ -8,7 +8,7 @@ import pg from 'pg';
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 
-import type { Store } from '../../model/harness/store-types.js';
+import type { Store } from '../../random/model/harness/store-types.js';
 import { testFolder } from '../../support/folders/temporary-folders.js';
 import { deployer, scheduleIn, useSets, write } from '../../support/stores/deployed-stores.js';
 import { rowsOf, rowsWith } from '../../support/stores/releases.js';

@@ -6,7 +6,7 @@ import { fileLogs, type StoreLogs } from 'memoir/stores';
 import { describe, expect, it, vi } from 'vitest';
 import * as z from 'zod';
 
-import type { Row } from '../../model/harness/store-types.js';
+import type { Row } from '../../random/model/harness/store-types.js';
 import { testFolder } from '../../support/folders/temporary-folders.js';
 import { deployer, upgradeOf, useSets } from '../../support/stores/deployed-stores.js';
 import { put, rowsOf, rowsWith, text } from '../../support/stores/releases.js';

@@ -9,7 +9,7 @@ import { fileLogs } from 'memoir/stores';
 import { describe, expect, it, vi } from 'vitest';
 import * as z from 'zod';
 
-import type { Store } from '../../model/harness/store-types.js';
+import type { Store } from '../../random/model/harness/store-types.js';
 import { testFolder } from '../../support/folders/temporary-folders.js';
 import { deployer, upgradeOf, useSets, write } from '../../support/stores/deployed-stores.js';
 import { rowsOf, rowsWith, text } from '../../support/stores/releases.js';

@@ -5,7 +5,7 @@ import { effects } from 'memoir';
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 
-import type { Row, Store } from '../../model/harness/store-types.js';
+import type { Row, Store } from '../../random/model/harness/store-types.js';
 import { testFolder } from '../../support/folders/temporary-folders.js';
 import { deployer, upgradeOf, useSets, write, type UpgradeRun } from '../../support/stores/deployed-stores.js';
 import { rowsOf, rowsWith, text } from '../../support/stores/releases.js';

@@ -1,4 +1,4 @@
-import { openSqlite, type Sqlite } from '../../differential/sql/sqlite.js';
+import { openSqlite, type Sqlite } from '../../random/differential/sql/sqlite.js';
 
 type Connection = Omit<Sqlite, 'prepare'> & {
   prepare(sql: string): ReturnType<Sqlite['prepare']> & { all(): unknown[] };

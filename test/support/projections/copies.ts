@@ -3,7 +3,7 @@
 import * as z from 'zod';
 
 import { projection, table, type Projection } from '../../../src/entries/index.js';
-import type { Db, Tx } from '../../model/harness/store-types.js';
+import type { Db, Tx } from '../../random/model/harness/store-types.js';
 
 const rows = table(z.object({ id: z.string(), release: z.int() }), { primaryKey: 'id' });
 export const copyTables = { orders: rows };

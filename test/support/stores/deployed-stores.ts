@@ -6,7 +6,7 @@ import { fileLogs, openStores, type StoreLogs, type Stores } from 'memoir/stores
 import { postgresLogs } from 'memoir/stores/postgres';
 import { beforeAll, onTestFinished } from 'vitest';
 
-import type { Db, Row, Store, Tx } from '../../model/harness/store-types.js';
+import type { Db, Row, Store, Tx } from '../../random/model/harness/store-types.js';
 import { createDatabase } from '../databases/shared-postgres.js';
 import { testFolder } from '../folders/temporary-folders.js';
 

@@ -5,7 +5,7 @@ import { writeUint32, ByteWriter } from '../../../src/codecs/bytes/byte-writer.j
 import { crc32c } from '../../../src/codecs/bytes/crc32c.js';
 import { avro } from '../../../src/entries/avro.js';
 import { event, json, openStore, projection, schedule, table, type MemoirError } from '../../../src/entries/index.js';
-import type { Row, Store } from '../../model/harness/store-types.js';
+import type { Row, Store } from '../../random/model/harness/store-types.js';
 import { SimulatedDisk } from '../logs/simulated-disk.js';
 import { SimulatedHost } from '../logs/simulated-host.js';
 import { TestRandom } from '../random/test-random.js';

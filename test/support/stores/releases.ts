@@ -6,7 +6,7 @@ import * as z from 'zod';
 
 import { openStore, table, type LogPlan } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/entries/log-file.js';
-import type { Row, Store } from '../../model/harness/store-types.js';
+import type { Row, Store } from '../../random/model/harness/store-types.js';
 import { testFolder } from '../folders/temporary-folders.js';
 
 /** The options of a store. The tests change its definitions freely, so it is typed loosely. */

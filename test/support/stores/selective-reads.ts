@@ -6,7 +6,7 @@ import * as z from 'zod';
 
 import { event, openStore, table, timeline, type LogPlan } from '../../../src/entries/index.js';
 import type { AnyBatch } from '../../../src/log/batch.js';
-import type { Store } from '../../model/harness/store-types.js';
+import type { Store } from '../../random/model/harness/store-types.js';
 
 const Row = z.object({ id: z.string(), n: z.number(), secret: z.string().optional() });
 const rows = (options = {}) => table(Row, { primaryKey: 'id', indexes: { byN: ['n'] }, ...options });

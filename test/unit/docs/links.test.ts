@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { filesIn, root } from '../../support/repository/repository.js';
 
 // The page of the differential tests names the API of go-memdb.
-const documents = filesIn('.', (path) => path.endsWith('.md') && !path.startsWith('test/differential/'));
+const documents = filesIn('.', (path) => path.endsWith('.md') && !path.startsWith('test/random/differential/'));
 const code = ['src', 'test', 'examples', 'scripts', 'bench']
   .flatMap((folder) => filesIn(folder, (path) => !path.endsWith('.md')))
   .map(({ text }) => text)
@@ -15,7 +15,7 @@ const code = ['src', 'test', 'examples', 'scripts', 'bench']
 /** The path of a page from the root, and the anchor of a heading, which is required for a design page. */
 const CITATION = /\b(docs\/[\w/-]+\.md|test\/README\.md)(?:#([\w-]+))?/g;
 
-/** A document without its code blocks, which `test/docs.slow.test.ts` checks. */
+/** A document without its code blocks, which `test/unit/repository/docs.slow.test.ts` checks. */
 const proseOf = (text: string): string => text.replaceAll(/^(`{3,})[^\n]*\n[\s\S]*?^\1\s*$/gm, '');
 
 /** The anchors that GitHub creates for the headings of a document. */

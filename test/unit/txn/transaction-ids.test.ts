@@ -15,7 +15,7 @@ import {
   type OpenOptions,
 } from '../../../src/entries/index.js';
 import { fileLog, type FileLogOptions } from '../../../src/entries/log-file.js';
-import { goldenTables } from '../../golden/generators/formats/history.js';
+import { goldenTables } from '../../compatibility/golden/generators/formats/history.js';
 import { testFolder } from '../../support/folders/temporary-folders.js';
 import { root } from '../../support/repository/repository.js';
 
@@ -136,7 +136,7 @@ describe('an id set by the caller', () => {
   });
 
   it('is assumed for all batches of format 1, and new batches use format 2', async () => {
-    cpSync(join(root, 'test/golden/format-1/avro'), dir, { recursive: true });
+    cpSync(join(root, 'test/compatibility/golden/format-1/avro'), dir, { recursive: true });
     const openOld = () => openStore({ tables: goldenTables, log: fileLog({ dir }) });
     const store = await openOld();
     await store.transact((tx) => tx.nextId('s'));

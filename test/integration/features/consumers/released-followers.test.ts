@@ -6,13 +6,13 @@ import { describe, expect, it } from 'vitest';
 import { openStore, table, type LogPlan } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
-import { definitions, type SavedMedium } from '../../../golden/generators/releases/make-followers.js';
+import { definitions, type SavedMedium } from '../../../compatibility/golden/generators/releases/make-followers.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { root } from '../../../support/repository/repository.js';
 import { subscribe } from '../../../support/stores/subscribers.js';
 
-const golden = join(root, 'test/golden/followers-e1a2723');
+const golden = join(root, 'test/compatibility/golden/followers-e1a2723');
 
 const logs: Record<string, () => LogPlan> = {
   'a folder'() {

@@ -8,7 +8,7 @@ import { fileLog } from '../../../../src/entries/log-file.js';
 import { attemptMarks } from '../../../../src/log/system-catalog/attempts.js';
 import { STORE_PARTS } from '../../../../src/store/store-reader.js';
 import type { WritableStoreParts } from '../../../../src/store/writable-store.js';
-import { events } from '../../../golden/generators/releases/make-marks.js';
+import { events } from '../../../compatibility/golden/generators/releases/make-marks.js';
 import { gate } from '../../../support/effects/mail-effects.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { root } from '../../../support/repository/repository.js';
@@ -16,7 +16,7 @@ import { root } from '../../../support/repository/repository.js';
 /** Opens a copy of a folder as after a crash. Returns its first mark at the start, and once the delivery has begun. */
 async function restart(name: string) {
   const dir = testFolder();
-  cpSync(join(root, 'test/golden/marks-41408cd', name), dir, { recursive: true });
+  cpSync(join(root, 'test/compatibility/golden/marks-41408cd', name), dir, { recursive: true });
   // The golden folders lack the lock, which would show that they are no copies, and that their writer has crashed.
   const plan = fileLog({ dir, isCopy: false });
   const log: LogPlan = { ...plan, open: async () => Object.assign(await plan.open(), { wasAbandoned: true }) };

@@ -8,7 +8,7 @@ import { openNode } from '../../../../src/entries/fsm.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { hashicorpRaft } from '../../../../src/entries/raft.js';
 import { recoverRaft } from '../../../../src/fsm/raft/recover.js';
-import { firstRelease, rowsOf } from '../../../golden/generators/releases/member.js';
+import { firstRelease, rowsOf } from '../../../compatibility/golden/generators/releases/member.js';
 import { root } from '../../../support/repository/repository.js';
 import { buildRaftd, raftNodes, until, type Id } from '../../../support/state-machines/raft-nodes.js';
 
@@ -27,7 +27,7 @@ describe.each([
   ['0.5', 'member-7e9f0c6'],
   ['0.6', 'member-6a2800a'],
 ])('the folders of a member of %s', (_, name) => {
-  const golden = join(root, 'test/golden', name);
+  const golden = join(root, 'test/compatibility/golden', name);
   const recorded = JSON.parse(readFileSync(join(golden, 'recorded.json'), 'utf8')) as Recorded;
 
   /** Copies the folders for the node `a`, except the missing ones. */

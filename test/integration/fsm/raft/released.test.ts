@@ -7,11 +7,11 @@ import { beforeAll, expect, it } from 'vitest';
 import { openNode, type ConsensusPlan, type Entry } from '../../../../src/entries/fsm.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { hashicorpRaft } from '../../../../src/entries/raft.js';
-import { definitions } from '../../../golden/generators/nodes/raft.js';
+import { definitions } from '../../../compatibility/golden/generators/nodes/raft.js';
 import { root } from '../../../support/repository/repository.js';
 import { buildRaftd, raftNodes, type Id } from '../../../support/state-machines/raft-nodes.js';
 
-const GOLDEN = join(root, 'test/golden/raft-81871ed');
+const GOLDEN = join(root, 'test/compatibility/golden/raft-81871ed');
 const patiently = { timeoutMs: 40_000 };
 
 beforeAll(buildRaftd, 120_000);

@@ -9,7 +9,7 @@ import { commandOn } from '../../../../src/entries/commands.js';
 import { createFsm } from '../../../../src/entries/fsm.js';
 import { event } from '../../../../src/entries/index.js';
 import { dataIn, emit, put, releaseFolder, rowsOf, rowsWith, text } from '../../../support/stores/releases.js';
-import type { Row } from '../../../model/harness/store-types.js';
+import type { Row } from '../../../random/model/harness/store-types.js';
 
 const users = (fields: z.ZodRawShape, options?: object) => ({ tables: { users: rowsWith(fields, options) } });
 const renamed = users({ title: text }, { fields: { title: { aliases: ['name'] } } });

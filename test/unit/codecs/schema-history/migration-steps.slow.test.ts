@@ -12,7 +12,7 @@ import {
   rowsWith,
   text,
 } from '../../../support/stores/releases.js';
-import type { Row } from '../../../model/harness/store-types.js';
+import type { Row } from '../../../random/model/harness/store-types.js';
 import { allowWarnings } from '../../../support/assertions/warnings.js';
 import { openAsRollbacks } from '../../../support/stores/omissions.js';
 

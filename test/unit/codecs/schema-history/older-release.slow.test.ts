@@ -16,7 +16,7 @@ import {
   text,
   type Release,
 } from '../../../support/stores/releases.js';
-import type { Store } from '../../../model/harness/store-types.js';
+import type { Store } from '../../../random/model/harness/store-types.js';
 import { openAsRollbacks } from '../../../support/stores/omissions.js';
 
 openAsRollbacks();

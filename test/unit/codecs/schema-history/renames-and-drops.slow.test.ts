@@ -3,7 +3,7 @@ import * as z from 'zod';
 
 import { event, projection, upgrade } from '../../../../src/entries/index.js';
 import { dataIn, emit, put, releaseFolder, rowsOf, rowsWith, text } from '../../../support/stores/releases.js';
-import type { Row, Store, Tx } from '../../../model/harness/store-types.js';
+import type { Row, Store, Tx } from '../../../random/model/harness/store-types.js';
 import { allowWarnings } from '../../../support/assertions/warnings.js';
 import { openAsRollbacks } from '../../../support/stores/omissions.js';
 

@@ -4,7 +4,7 @@ import * as z from 'zod';
 
 import { event, upgrade } from '../../../../src/entries/index.js';
 import { dataIn, emit, put, releaseFolder, rowsOf, rowsWith } from '../../../support/stores/releases.js';
-import type { Row } from '../../../model/harness/store-types.js';
+import type { Row } from '../../../random/model/harness/store-types.js';
 
 const amount = z.number().optional();
 const plans = (fields: z.ZodRawShape, options?: object) => ({ tables: { plans: rowsWith(fields, options) } });

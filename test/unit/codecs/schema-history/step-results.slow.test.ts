@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 
-import type { Row } from '../../../model/harness/store-types.js';
+import type { Row } from '../../../random/model/harness/store-types.js';
 import { allowWarnings } from '../../../support/assertions/warnings.js';
 import { openRelease, put, releaseFolder, rowsOf, rowsWith, text } from '../../../support/stores/releases.js';
 import { openAsRollbacks } from '../../../support/stores/omissions.js';

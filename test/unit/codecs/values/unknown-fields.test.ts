@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 
-import type { Store } from '../../../model/harness/store-types.js';
+import type { Store } from '../../../random/model/harness/store-types.js';
 import { put, releaseFolder, rowsOf, rowsWith, text } from '../../../support/stores/releases.js';
 import { openAsRollbacks } from '../../../support/stores/omissions.js';
 

@@ -4,7 +4,7 @@ import * as z from 'zod';
 
 import { event } from '../../../../src/entries/index.js';
 import { dataIn, emit, put, releaseFolder, rowsOf, rowsWith, text } from '../../../support/stores/releases.js';
-import type { Row, Store } from '../../../model/harness/store-types.js';
+import type { Row, Store } from '../../../random/model/harness/store-types.js';
 import { allowWarnings } from '../../../support/assertions/warnings.js';
 import { openAsRollbacks } from '../../../support/stores/omissions.js';
 import { eraseAsAdvised, refusedPlaces } from '../../../support/stores/erase-as-advised.js';

@@ -5,7 +5,7 @@ import { fileLog } from '../../../../src/entries/log-file.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
 import type { LogPlan } from '../../../../src/log/byte-log.js';
 import { platform } from '../../../../src/platform/platform.js';
-import type { Store } from '../../../model/harness/store-types.js';
+import type { Store } from '../../../random/model/harness/store-types.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { fastDisk } from '../../../support/logs/fast-disk.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';

@@ -9,7 +9,7 @@ import { fileLog, type FileLogOptions } from 'memoir/log/file';
 import { sharedLog } from 'memoir/log/shared';
 import { beforeEach, describe, expect, it } from 'vitest';
 
-import { goldenTables, inMemory } from '../../../golden/generators/formats/history.js';
+import { goldenTables, inMemory } from '../../../compatibility/golden/generators/formats/history.js';
 import { eventually } from '../../../support/async/eventually.js';
 import { filesIn } from '../../../support/folders/folder-contents.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
@@ -213,7 +213,7 @@ describe('what reads the log meanwhile', () => {
 
 describe('folders of older formats', () => {
   it.each(['format-1', 'format-2'])('are written again at the first erasure: %s', async (format) => {
-    cpSync(join(root, 'test/golden', format, 'avro'), dir, { recursive: true });
+    cpSync(join(root, 'test/compatibility/golden', format, 'avro'), dir, { recursive: true });
     const store = await openStore({ tables: goldenTables, log: logOf({ isCopy: false }) });
     const { files } = await eraseAsAdvised(store, { table: 'everything', key: 'one' }, { fields: { text: 'gone' } });
     expect(files.rewritten).toContain('log-0000000000000001.avro');

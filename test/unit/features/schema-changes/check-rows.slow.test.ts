@@ -7,7 +7,7 @@ import { avro } from '../../../../src/entries/avro.js';
 import { commandOn } from '../../../../src/entries/commands.js';
 import { createStore, planRelease, readSnapshot, table, upgrade, type Tables } from '../../../../src/entries/index.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
-import type { Row, Store } from '../../../model/harness/store-types.js';
+import type { Row, Store } from '../../../random/model/harness/store-types.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { testCluster } from '../../../support/state-machines/nodes.js';
 import { openRelease, put, releaseFolder, rowsOf, rowsWith } from '../../../support/stores/releases.js';

@@ -4,7 +4,7 @@ import * as z from 'zod';
 import { memoir, valuesIn } from '../../../../cli/test/support/memoir.js';
 import { planRelease } from '../../../../src/entries/index.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
-import type { Row } from '../../../model/harness/store-types.js';
+import type { Row } from '../../../random/model/harness/store-types.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import {
   openRelease,

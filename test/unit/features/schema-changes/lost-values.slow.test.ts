@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 
 import { event, planRelease } from '../../../../src/entries/index.js';
-import type { Row } from '../../../model/harness/store-types.js';
+import type { Row } from '../../../random/model/harness/store-types.js';
 import { dataIn, emit, put, releaseFolder, rowsOf, rowsWith, text } from '../../../support/stores/releases.js';
 
 type Step = (row: Row) => unknown;

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 
 import { planRelease, type MemoirError } from '../../../../src/entries/index.js';
-import type { Row } from '../../../model/harness/store-types.js';
+import type { Row } from '../../../random/model/harness/store-types.js';
 import { put, releaseFolder, rowsOf, rowsWith, text, type Release } from '../../../support/stores/releases.js';
 
 const rooms = (shape: z.ZodRawShape, fields = {}) => ({ tables: { rooms: rowsWith(shape, { fields }) } });

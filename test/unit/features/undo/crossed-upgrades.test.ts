@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import type { Store } from '../../../model/harness/store-types.js';
+import type { Store } from '../../../random/model/harness/store-types.js';
 import { put, releaseFolder, rowsOf, rowsWith } from '../../../support/stores/releases.js';
 import { newer, older, withoutCustomers } from '../../../support/stores/split-addresses.js';
 

@@ -3,7 +3,7 @@ import * as z from 'zod';
 
 import { planRelease, upgrade } from '../../../../src/entries/index.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
-import type { Store } from '../../../model/harness/store-types.js';
+import type { Store } from '../../../random/model/harness/store-types.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import {
   openRelease,

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 
 import { readAt, upgrade, type ReadableStore } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
-import type { Store, Tables } from '../../../model/harness/store-types.js';
+import type { Store, Tables } from '../../../random/model/harness/store-types.js';
 import { openRelease, put, releaseFolder, rowsWith, text, type Release } from '../../../support/stores/releases.js';
 import { newer, older } from '../../../support/stores/split-addresses.js';
 

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import * as z from 'zod';
 
 import { decideOn, decider, projection } from '../../../../src/entries/index.js';
-import type { Event, Store, Tx } from '../../../model/harness/store-types.js';
+import type { Event, Store, Tx } from '../../../random/model/harness/store-types.js';
 import { emit, releaseFolder, rowsOf, rowsWith, text } from '../../../support/stores/releases.js';
 
 const Member = z.object({ id: z.string() });

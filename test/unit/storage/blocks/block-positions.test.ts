@@ -7,7 +7,7 @@ import { BlockPositions } from '../../../../src/storage/blocks/block-positions.j
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { root } from '../../../support/repository/repository.js';
 
-const golden = readFileSync(join(root, 'test/golden/shared-consumers'));
+const golden = readFileSync(join(root, 'test/compatibility/golden/shared-consumers'));
 
 function positionsIn(value: Uint8Array): BlockPositions {
   const medium = new BlockMedium();

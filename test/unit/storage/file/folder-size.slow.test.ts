@@ -6,7 +6,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 
 import { openStore, table } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
-import { goldenTables } from '../../../golden/generators/formats/history.js';
+import { goldenTables } from '../../../compatibility/golden/generators/formats/history.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { root } from '../../../support/repository/repository.js';
 
@@ -53,7 +53,7 @@ describe('a new folder', () => {
 
 describe('a folder of format 1', () => {
   it('keeps its history until the caller sets a limit', async () => {
-    cpSync(join(root, 'test/golden/format-1/avro'), dir, { recursive: true });
+    cpSync(join(root, 'test/compatibility/golden/format-1/avro'), dir, { recursive: true });
     const write = async (more = {}) => {
       await using store = await openStore({ tables: goldenTables, log: log(), ...more });
       for (let n = 0; n < 20; n++) {

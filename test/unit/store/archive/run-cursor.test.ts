@@ -8,7 +8,7 @@ import { isImmutable } from '../../../../src/codecs/values/plain-data.js';
 import { event as defineEvent, planRelease, projection, readAt } from '../../../../src/entries/index.js';
 import type { AnyBatch, AnyEvent } from '../../../../src/log/batch.js';
 import { LogArchive } from '../../../../src/store/archive/log-archive.js';
-import type { Store } from '../../../model/harness/store-types.js';
+import type { Store } from '../../../random/model/harness/store-types.js';
 import { randomSeed } from '../../../support/random/random-seed.js';
 import { TestRandom } from '../../../support/random/test-random.js';
 import { openRelease, put, releaseFolder, rowsWith, text } from '../../../support/stores/releases.js';

@@ -3,7 +3,7 @@ import * as z from 'zod';
 
 import { createStore, event } from '../../../../src/entries/index.js';
 import { BatchDecoder } from '../../../../src/log/format/batch-coder.js';
-import type { Store } from '../../../model/harness/store-types.js';
+import type { Store } from '../../../random/model/harness/store-types.js';
 import { emit, openRelease, put, releaseFolder, rowsWith, text } from '../../../support/stores/releases.js';
 import { readStream } from '../../../support/stores/selective-reads.js';
 import { subscribe } from '../../../support/stores/subscribers.js';

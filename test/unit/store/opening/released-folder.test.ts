@@ -5,7 +5,7 @@ import { expect, it } from 'vitest';
 
 import { openStore } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
-import { shop } from '../../../golden/generators/releases/shop-b1932b6.js';
+import { shop } from '../../../compatibility/golden/generators/releases/shop-b1932b6.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
 
 function folderOf08(): string {

@@ -3,7 +3,7 @@
 import { expect, it } from 'vitest';
 
 import { planRelease } from '../../../../src/entries/index.js';
-import type { Row, Store } from '../../../model/harness/store-types.js';
+import type { Row, Store } from '../../../random/model/harness/store-types.js';
 import { put, releaseFolder, rowsOf, rowsWith, text } from '../../../support/stores/releases.js';
 
 const tables = { users: rowsWith() };

@@ -7,7 +7,7 @@ import { count, groupBy, sum } from '../../../../src/entries/folds.js';
 import { planRelease, readSnapshot, type LogPlan, type ReleasePlan } from '../../../../src/entries/index.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
 import { sessionTables } from '../../../../src/entries/server.js';
-import type { Db } from '../../../model/harness/store-types.js';
+import type { Db } from '../../../random/model/harness/store-types.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { builtBy, copiesIn, copyTables, type Copies } from '../../../support/projections/copies.js';
 import { deployingCluster } from '../../../support/state-machines/deploys.js';

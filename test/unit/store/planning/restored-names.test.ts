@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 
 import { createStore } from '../../../../src/entries/index.js';
-import type { Store } from '../../../model/harness/store-types.js';
+import type { Store } from '../../../random/model/harness/store-types.js';
 import { releaseFolder, rowsOf, rowsWith, text, type Release } from '../../../support/stores/releases.js';
 
 const older = { tables: { users: rowsWith({ phone: text }) } };

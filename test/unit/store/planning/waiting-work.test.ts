@@ -12,7 +12,7 @@ import {
 } from '../../../../src/entries/index.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
 import { FOR_TOOL } from '../../../../src/store/full-settings.js';
-import type { Store } from '../../../model/harness/store-types.js';
+import type { Store } from '../../../random/model/harness/store-types.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { emit, openRelease, releaseFolder, rowsWith, text, type Release } from '../../../support/stores/releases.js';
 

@@ -4,7 +4,7 @@ import * as z from 'zod';
 import { topN } from '../../../../src/entries/folds.js';
 import { openStore, projection, table } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
-import type { Row, Store, Tx } from '../../../model/harness/store-types.js';
+import type { Row, Store, Tx } from '../../../random/model/harness/store-types.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { IDS, open, type Release } from '../../../support/projections/changed-shapes.js';
 

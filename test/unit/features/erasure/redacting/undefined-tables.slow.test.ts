@@ -3,7 +3,7 @@ import * as z from 'zod';
 
 import { createStore, effects, event, projection, readSnapshot, table } from '../../../../../src/entries/index.js';
 import { emit, put, releaseFolder, rowsOf, rowsWith, text } from '../../../../support/stores/releases.js';
-import type { Store } from '../../../../model/harness/store-types.js';
+import type { Store } from '../../../../random/model/harness/store-types.js';
 import { allowWarnings } from '../../../../support/assertions/warnings.js';
 import { openAsRollbacks } from '../../../../support/stores/omissions.js';
 import { eraseAsAdvised, refusedPlaces } from '../../../../support/stores/erase-as-advised.js';

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 
 import { event, projection } from '../../../../../src/entries/index.js';
-import type { Row, Store } from '../../../../model/harness/store-types.js';
+import type { Row, Store } from '../../../../random/model/harness/store-types.js';
 import { dataIn, emit, put, releaseFolder, rowsWith, text } from '../../../../support/stores/releases.js';
 import { openAsRollbacks } from '../../../../support/stores/omissions.js';
 import { eraseKeeping } from '../../../../support/stores/erase-as-advised.js';

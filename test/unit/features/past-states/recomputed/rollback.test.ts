@@ -5,7 +5,7 @@ import { expect, it } from 'vitest';
 
 import { openStore, readAt } from '../../../../../src/entries/index.js';
 import { fileLog } from '../../../../../src/entries/log-file.js';
-import { program } from '../../../../golden/generators/releases/rollback-9458382.js';
+import { program } from '../../../../compatibility/golden/generators/releases/rollback-9458382.js';
 import { testFolder } from '../../../../support/folders/temporary-folders.js';
 
 it('does not trust its stored boundary after 0.9 has rebuilt a projection, and rebuilds nothing', async () => {

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import * as z from 'zod';
 
 import { createStore, openReplica, projection } from '../../../../../src/entries/index.js';
-import type { Store } from '../../../../model/harness/store-types.js';
+import type { Store } from '../../../../random/model/harness/store-types.js';
 import { collectWarnings } from '../../../../support/assertions/warnings.js';
 import { idle } from '../../../../support/async/background-work.js';
 import { emit, put, rowsWith, text } from '../../../../support/stores/releases.js';

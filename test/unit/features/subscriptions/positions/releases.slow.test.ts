@@ -6,7 +6,7 @@ import * as z from 'zod';
 
 import { projection } from '../../../../../src/entries/index.js';
 import { decodePositions, encodePositions } from '../../../../../src/log/format/consumer-positions.js';
-import type { Store } from '../../../../model/harness/store-types.js';
+import type { Store } from '../../../../random/model/harness/store-types.js';
 import { collectWarnings } from '../../../../support/assertions/warnings.js';
 import { idle } from '../../../../support/async/background-work.js';
 import { emit, put, releaseFolder, rowsWith, text } from '../../../../support/stores/releases.js';

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 
 import { readAt } from '../../../../../src/entries/index.js';
-import type { AppNode, View } from '../../../../model/nodes/releases.js';
-import { World } from '../../../../model/nodes/world.js';
+import type { AppNode, View } from '../../../../random/model/nodes/releases.js';
+import { World } from '../../../../random/model/nodes/world.js';
 import { randomSeed } from '../../../../support/random/random-seed.js';
 
 const ADDRESS = 'ada@example.org';

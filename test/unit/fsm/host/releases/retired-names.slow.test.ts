@@ -3,7 +3,7 @@ import * as z from 'zod';
 
 import { commandOn } from '../../../../../src/entries/commands.js';
 import { projection, table } from '../../../../../src/entries/index.js';
-import type { Event, Row, Tx } from '../../../../model/harness/store-types.js';
+import type { Event, Row, Tx } from '../../../../random/model/harness/store-types.js';
 import { Job, testCluster, v1, v2 } from '../../../../support/state-machines/nodes.js';
 
 it('keeps what a release retires, until a later release accounts for it in another way', async () => {

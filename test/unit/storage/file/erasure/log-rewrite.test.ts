@@ -182,7 +182,7 @@ describe('rewriting a log', () => {
 
 describe('the first erasure from a log of format 1', () => {
   it('keeps releases that know only this format from appending to files that are still to be replaced', async () => {
-    cpSync(join(root, 'test/golden/format-1/avro'), dir, { recursive: true });
+    cpSync(join(root, 'test/compatibility/golden/format-1/avro'), dir, { recursive: true });
     let isDead = false;
     const rename = async (from: string, to: string) => {
       if (isDead) throw new Error('the process has died');

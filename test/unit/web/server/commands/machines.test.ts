@@ -9,7 +9,7 @@ import { commandOn } from '../../../../../src/entries/commands.js';
 import { createFsm } from '../../../../../src/entries/fsm.js';
 import { serve } from '../../../../../src/entries/server.js';
 import { platform } from '../../../../../src/platform/platform.js';
-import { createBank, proposeEntries } from '../../../../golden/generators/nodes/entries.js';
+import { createBank, proposeEntries } from '../../../../compatibility/golden/generators/nodes/entries.js';
 import {
   add,
   authenticate,
@@ -141,7 +141,9 @@ describe('a served state machine', () => {
 });
 
 describe('entries of format 2', () => {
-  const golden = JSON.parse(readFileSync(new URL('../../../../golden/entries-2.json', import.meta.url), 'utf8'));
+  const golden = JSON.parse(
+    readFileSync(new URL('../../../../compatibility/golden/entries-2.json', import.meta.url), 'utf8'),
+  );
   const entries: Uint8Array[] = golden.entries.map((text: string) => new Uint8Array(Buffer.from(text, 'base64')));
 
   it('replay to the same state', () => {

@@ -1,0 +1,50 @@
+// Runs the programs that a new user tries first, each in its own process. `docs.slow.test.ts` checks their output, but
+// ends its process by force. The web tutorial, which starts servers, is tested in `integration/examples`.
+
+import { spawnSync } from 'node:child_process';
+import { symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { beforeAll, expect, it } from 'vitest';
+
+import { folderIn, suiteFolder } from '../../support/folders/temporary-folders.js';
+import { buildPrograms } from '../../support/processes/build-program.js';
+import { blocksIn } from '../../support/repository/doc-blocks.js';
+import { filesIn, root } from '../../support/repository/repository.js';
+
+/** How long a program may run on a busy machine, in ms. */
+const RUN_MS_MAX = 30_000;
+
+const folder = suiteFolder();
+const documents = [
+  ...filesIn('.', (path) => path === 'README.md'),
+  ...filesIn('docs/start', (path) => path.endsWith('.md')),
+];
+const programs = documents
+  .flatMap((document) => blocksIn(document))
+  .filter(({ ignored, code }) => ignored === undefined && !code.includes('.listen('))
+  .map((block, index) => ({ ...block, index, source: join(folder, `program-${index}.ts`) }));
+let built: readonly string[];
+
+beforeAll(async () => {
+  symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'), 'junction');
+  for (const { source, code } of programs) writeFileSync(source, code);
+  built = await buildPrograms(programs.map(({ source }) => source));
+});
+
+it('finds programs in the README and in docs/start', () => {
+  const pages = programs.map(({ name }) => name.split(':')[0]);
+  expect(pages).toEqual(expect.arrayContaining(['README.md', 'docs/start/state-machine.md']));
+});
+
+it.each(programs)('$name ends by itself, without an error or a warning', ({ index }) => {
+  const { status, signal, stderr } = spawnSync(process.execPath, [built[index]!], {
+    cwd: folderIn(folder),
+    env: { ...process.env, APP_ENV: 'development', NODE_ENV: undefined, NODE_OPTIONS: undefined },
+    encoding: 'utf8',
+    timeout: RUN_MS_MAX,
+    killSignal: 'SIGKILL',
+  });
+  expect(signal, 'The program did not end.').toBeNull();
+  expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
+});
