@@ -1,5 +1,6 @@
-// Answers questions about the table in stages.mjs, for .ci/run, the workflow and test/unit/repository/gate.slow.test.ts.
+// Answers questions about the table in stages.mjs, for .ci/run, the workflow and the gate's own test.
 //
+//   list             the groups, and what each of their stages runs
 //   names NAME...    the stages that these stages and groups stand for
 //   touched          the subject stages for the changed paths on the standard input, one on each line
 //   needs NAME...    the shell commands that install what these stages need
@@ -9,9 +10,9 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
-import { DEFAULT, NIGHTLY, STAGES, SUBJECTS } from './stages.mjs';
+import { DEFAULT, NIGHTLY, PRIVILEGED, STAGES, SUBJECTS } from './stages.mjs';
 
-const GROUPS = { default: DEFAULT, subjects: SUBJECTS, nightly: NIGHTLY, all: STAGES };
+const GROUPS = { default: DEFAULT, subjects: SUBJECTS, nightly: NIGHTLY, privileged: PRIVILEGED, all: STAGES };
 
 /** The steps of a stage that own test files. */
 const suitesOf = ({ steps }) => steps.flat().filter((step) => typeof step !== 'string');
@@ -35,13 +36,18 @@ function findOwners() {
 const owners = findOwners();
 const filesOf = (suite) => [...owners.keys()].filter((file) => owners.get(file) === suite);
 
+function listOfStages() {
+  const groups = Object.entries(GROUPS).filter(([, stages]) => stages !== STAGES);
+  const linesOf = (stages) => Object.entries(stages).map(([name, { about }]) => `  ${name.padEnd(13)}${about}`);
+  return groups.flatMap(([group, stages]) => [`${group}:`, ...linesOf(stages)]).join('\n');
+}
+
 /** In the order of the arguments. */
 function namesOf(args) {
   const names = args.flatMap((name) => (name in GROUPS ? Object.keys(GROUPS[name]) : name));
   if (names.every((name) => name in STAGES)) return [...new Set(names)];
-  const groups = Object.entries(GROUPS).filter(([, stages]) => stages !== STAGES);
-  console.error('usage: .ci/run [all | changed BASE | NAME...], where a name is one of these groups, or a stage:');
-  for (const [group, stages] of groups) console.error(`  ${group}: ${Object.keys(stages).join(' ')}`);
+  console.error('usage: .ci/run [list | all | changed BASE | NAME...], where a name is a group or a stage:');
+  console.error(listOfStages());
   return process.exit(2);
 }
 
@@ -74,6 +80,7 @@ function describe([name, stage]) {
 }
 
 const ANSWERS = {
+  list: listOfStages,
   names: (args) => namesOf(args).join(' '),
   touched: () => touchedBy(readFileSync(0, 'utf8').split('\n').filter(Boolean)).join(' '),
   needs: (args) => [...new Set(namesOf(args).flatMap((name) => STAGES[name].needs ?? []))].join('\n'),

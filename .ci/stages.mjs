@@ -1,7 +1,8 @@
-// The stages of the gate, for .ci/run and the workflow. ADR 074 says what belongs where.
+// The stages of the gate, for .ci/run and the workflow. See test/README.md#the-gate for what belongs where.
 //
-// A stage has these fields, of which only `steps` is required:
+// A stage has these fields, of which only `about` and `steps` are required:
 //
+//   about    what `.ci/run list` prints.
 //   budget   the seconds that it may take on two idle cores. A stage that takes longer is flagged, but passes.
 //   covers   the beginnings of paths. `.ci/run changed` runs a subject stage if one of these, or a test file of the
 //            stage, has changed. It runs all subject stages for a path that no stage covers, such as src/engine.
@@ -50,6 +51,7 @@ export const DEFAULT_BUDGET = 1200;
 /** For every change. */
 export const DEFAULT = {
   check: {
+    about: 'the linters, also of the workflow and of the gate; formats, types and unused code',
     budget: 200,
     covers: ['.github/', '.oxfmtrc.json', '.oxlintrc.json', 'knip.json'],
     needs: ['nodes', 'use_linters'],
@@ -64,6 +66,7 @@ export const DEFAULT = {
     ],
   },
   package: {
+    about: 'the build, the API report, the sizes of bundles, and the installed package on Node',
     budget: 200,
     covers: ['scripts/smoke/', 'test/package/api-report/'],
     steps: [
@@ -74,10 +77,12 @@ export const DEFAULT = {
     ],
   },
   quick: {
+    about: 'npm start and npm test on the oldest Node',
     budget: 200,
     steps: ['on_oldest step npm start', npmTest('test/', 'cli/')],
   },
   manual: {
+    about: 'the programs of the manual, and the tests of the public types',
     budget: 60,
     covers: ['docs/', 'README.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md'],
     steps: [
@@ -94,12 +99,14 @@ export const DEFAULT = {
     ],
   },
   models: {
+    about: 'every model, with seeds that reach its rare cases; crashes on simulated disks',
     budget: 390,
     needs: ['compiler'],
     // Each has one long file, which would leave a core idle.
     steps: [[structures('test/random/crashes/'), modelsWithFewSeeds('test/random/model/')]],
   },
   deployments: {
+    about: 'scenarios, golden files, killed processes, a page in Chromium, real Raft, a supervised deploy',
     budget: 240,
     needs: ['compiler', 'postgres', 's3_server', 'chromium', 'debian openssl', 'use_go'],
     steps: [
@@ -124,6 +131,7 @@ export const DEFAULT = {
 /** For a change of their subject. With the default stages, they are what the workflow runs for a pull request. */
 export const SUBJECTS = {
   engine: {
+    about: 'data structures against simple models, and the comparisons with go-memdb and SQLite',
     budget: 300,
     covers: ['src/query/', 'test/random/differential/', 'test/random/structures/'],
     needs: ['compiler', 'use_go'],
@@ -134,6 +142,7 @@ export const SUBJECTS = {
     ],
   },
   codecs: {
+    about: 'codecs, also in Chromium and without code generation; the cost of the types',
     budget: 200,
     covers: [
       'src/codecs/',
@@ -160,6 +169,7 @@ export const SUBJECTS = {
     ],
   },
   stores: {
+    about: 'projections, erasure, the past, consumers and shared stores; tests that no other stage claims',
     budget: 400,
     covers: [
       'src/codecs/',
@@ -174,7 +184,8 @@ export const SUBJECTS = {
     steps: [slow('test/'), integration('test/integration/')],
   },
   storage: {
-    budget: 400,
+    about: 'folders, also with a fault at each call; PostgreSQL, etcd, JetStream, SQLite, backups and S3',
+    budget: 550,
     covers: [
       'src/features/snapshots/',
       'src/storage/',
@@ -187,17 +198,23 @@ export const SUBJECTS = {
     needs: ['servers'],
     steps: [
       slow('test/unit/storage/'),
+      structures(
+        'test/random/crashes/storage/file/file-log-crash.',
+        'test/random/crashes/storage/backups/interrupted-updates.',
+      ),
       integration('test/integration/storage/', 'test/integration/log/'),
       suite('on_lts tests', ['sqlite'])('test/integration/sqlite/'), // the oldest Node lacks node:sqlite
     ],
   },
   tenants: {
+    about: 'sets of stores, in folders and on PostgreSQL',
     budget: 200,
     covers: ['src/tenants/', 'src/features/release-order/', 'src/storage/file/', 'src/storage/postgres/', 'cli/src/'],
     needs: ['servers'],
     steps: [integration('test/integration/tenants/')],
   },
   cluster: {
+    about: 'nodes, the linters and tests of raftd, and the package on real Raft',
     budget: 400,
     covers: [
       'raftd/',
@@ -223,6 +240,7 @@ export const SUBJECTS = {
     ],
   },
   web: {
+    about: "the server, the client, simulated tabs, a faulty network, and the browser's APIs",
     budget: 300,
     covers: [
       'src/features/commands/',
@@ -242,6 +260,7 @@ export const SUBJECTS = {
     ],
   },
   operations: {
+    about: 'the command line, the inspector, mirrors and metrics',
     budget: 200,
     covers: ['cli/src/', 'cli/test/support/', 'src/tools/'],
     needs: ['servers', 'chromium'],
@@ -251,6 +270,7 @@ export const SUBJECTS = {
     ],
   },
   deploys: {
+    about: 'both starters, supervised deploys, a lost machine, and a server without an operator',
     budget: 300,
     covers: [
       'cli/src/',
@@ -275,6 +295,7 @@ export const SUBJECTS = {
     ],
   },
   newest: {
+    about: "npm start and the tests of Node's APIs on the newest Node",
     budget: 60,
     covers: ['src/codecs/bytes/', 'src/storage/file/', 'src/web/server/node/'],
     // What depends on the version of Node. The stage `hosts` runs the rest.
@@ -284,6 +305,7 @@ export const SUBJECTS = {
     ],
   },
   examples: {
+    about: 'the examples and the web tutorial',
     budget: 300,
     covers: ['examples/', 'bench/', 'cli/starter/', 'docs/start/'],
     needs: ['servers', 'chromium'],
@@ -297,6 +319,7 @@ export const SUBJECTS = {
     ],
   },
   seeds: {
+    about: 'the usual seeds of the models that the stage models runs with fewer',
     budget: 150,
     covers: ['src/features/', 'src/fsm/', 'src/projections/', 'src/tenants/', 'test/random/model/'],
     needs: ['compiler'],
@@ -308,6 +331,7 @@ export const SUBJECTS = {
 /** Other hosts and tools, and the previous release. */
 export const NIGHTLY = {
   oldest: {
+    about: 'the integration and cluster tests on the oldest Node',
     needs: ['servers', 'chromium', 'use_compose'],
     steps: [
       'pack',
@@ -317,6 +341,7 @@ export const NIGHTLY = {
     ],
   },
   hosts: {
+    about: 'Firefox and WebKit; npm test on the newest Node, slow on the oldest; all of csp and browser',
     needs: ['browsers'],
     steps: [
       suite('tests', ['webdriver'])('test/integration/browsers/'),
@@ -328,6 +353,7 @@ export const NIGHTLY = {
     ],
   },
   tools: {
+    about: 'the whole smoke test, with Jest, Bun, Deno, npm and pnpm; Next.js; a release; publint and attw',
     covers: ['scripts/release/'],
     needs: ['nodes', 'chromium', 'debian openssl', 'use_go'],
     steps: [
@@ -340,16 +366,19 @@ export const NIGHTLY = {
     ],
   },
   windows: {
+    about: 'test:windows, under Wine',
     covers: ['test/integration/windows/'],
     needs: ['debian wine wine64'],
     steps: ['pack', 'step npm run -s test:windows -- "$tarball"'],
   },
   site: {
+    about: 'the build of the site, and its tests',
     covers: ['site/'],
     needs: ['chromium'],
     steps: ['step npm run -s docs:check', suite('tests', ['site'])('test/package/site/')], // the project builds the site
   },
   benchmarks: {
+    about: 'a short run of each benchmark and of the soak test, and the linters of the other Go modules',
     needs: ['use_go'],
     steps: [
       'smoke_bench soak',
@@ -360,11 +389,13 @@ export const NIGHTLY = {
     ],
   },
   kafka: {
+    about: "the Kafka recipe, on a broker and Debezium's JDBC sink from Maven Central",
     covers: ['test/integration/kafka/'],
     needs: ['debian default-jre-headless maven kcat postgresql'],
     steps: [suite('on_newest tests', ['kafka'])('test/integration/kafka/')], // the client needs that Node
   },
   databases: {
+    about: 'the scenarios and the fault tests on etcd 3.7 and NATS 2.15, which it builds from their Go modules',
     needs: ['servers', 'use_newest_databases'],
     steps: [
       `MEMOIR_SCENARIOS=databases on_lts tests integration ${WAITING} \
@@ -373,17 +404,8 @@ export const NIGHTLY = {
         test/integration/features/{consumers/leased-consumers,subscriptions/jetstream-recipe}`,
     ],
   },
-  images: {
-    covers: ['test/package/containers/'],
-    needs: ['namespaces', 'debian buildah curl iproute2 openssl procps', 'use_debian_root', 'use_go', 'use_compose'],
-    steps: ['pack', inContainers('test/package/containers/images.')],
-  },
-  systemd: {
-    covers: ['test/package/containers/'],
-    needs: ['namespaces', 'debian curl iproute2 procps systemd-container', 'use_debian_root'],
-    steps: ['pack', inContainers('test/package/containers/systemd.')],
-  },
   previous: {
+    about: 'the previous release against the new package, and alongside it',
     covers: ['test/compatibility/previous-release/'],
     needs: ['servers'],
     steps: [
@@ -394,4 +416,20 @@ export const NIGHTLY = {
   },
 };
 
-export const STAGES = { ...DEFAULT, ...SUBJECTS, ...NIGHTLY };
+/** Also nightly. They need root, to create namespaces and a cgroup, so the workflow gives them a job of their own. */
+export const PRIVILEGED = {
+  images: {
+    about: 'both Dockerfiles on a local base image: as their user, with a read-only /tmp, and as three nodes',
+    covers: ['test/package/containers/'],
+    needs: ['namespaces', 'debian buildah curl iproute2 openssl procps', 'use_debian_root', 'use_go', 'use_compose'],
+    steps: ['pack', inContainers('test/package/containers/images.')],
+  },
+  systemd: {
+    about: "the starter's units in a container: a deploy, a rollback, kills, reboots, a missing volume and restores",
+    covers: ['test/package/containers/'],
+    needs: ['namespaces', 'debian curl iproute2 procps systemd-container', 'use_debian_root'],
+    steps: ['pack', inContainers('test/package/containers/systemd.')],
+  },
+};
+
+export const STAGES = { ...DEFAULT, ...SUBJECTS, ...NIGHTLY, ...PRIVILEGED };

@@ -23,6 +23,7 @@ jobs:
     timeout-minutes: 5
     outputs:
       stages: ${{ steps.names.outputs.stages }}
+      privileged: ${{ steps.names.outputs.privileged }}
     steps:
       - uses: actions/checkout@v7
       - id: names
@@ -32,6 +33,8 @@ jobs:
             *) names=$(node .ci/plan.mjs names nightly) ;;
           esac
           echo "stages=$(jq --raw-input --compact-output 'split(" ")' <<<"$names")" >>"$GITHUB_OUTPUT"
+          names=$(node .ci/plan.mjs names privileged)
+          echo "privileged=$(jq --raw-input --compact-output 'split(" ")' <<<"$names")" >>"$GITHUB_OUTPUT"
 
   gate:
     needs: plan
@@ -49,6 +52,31 @@ jobs:
       - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # `npm start` reads the history, and tests check out the previous release
+      - run: git config --global --add safe.directory '*'
+      - uses: mamba-org/setup-micromamba@v3
+        with:
+          init-shell: none
+      - run: .ci/run ${{ matrix.stage }}
+
+  # These create namespaces, mounts and cgroups, and boot systemd. So they never run the code of a pull request.
+  privileged:
+    needs: plan
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    # --privileged gives all capabilities, lifts seccomp and AppArmor, and mounts /sys and the cgroups writable:
+    # https://docs.docker.com/reference/cli/docker/container/run/#privileged
+    container:
+      image: node:24-bookworm
+      options: --init --privileged
+    strategy:
+      fail-fast: false
+      matrix:
+        stage: ${{ fromJSON(needs.plan.outputs.privileged) }}
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          fetch-depth: 0
       - run: git config --global --add safe.directory '*'
       - uses: mamba-org/setup-micromamba@v3
         with:

@@ -1,5 +1,5 @@
-// Installs the package in an empty folder, and runs test/integration/windows/folder-life.mjs there on the Windows build of Node: on
-// Windows itself, or else under Wine. The argument is a tarball; without one, it builds and packs.
+// Installs the package in an empty folder, and runs test/integration/windows/folder-life.mjs there on the Windows build
+// of Node: on Windows itself, or else under Wine. The argument is a tarball; without one, it builds and packs.
 import { execSync, spawnSync } from 'node:child_process';
 import {
   closeSync,

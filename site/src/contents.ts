@@ -29,11 +29,9 @@ export function contents(): Part[] {
 
 export const documents = (): string[] => filesIn(join(repository, 'docs'), '.md').map((path) => `docs/${path}`);
 
-export const isDecision = (path: string): boolean => /^docs\/adr\/\d/.test(path);
-
 export function unlistedPages(): string[] {
   const listed = new Set([CONTENTS, ...contents().flatMap(({ pages }) => pages.map(({ path }) => path))]);
   return documents()
-    .filter((path) => !listed.has(path) && !isDecision(path))
+    .filter((path) => !listed.has(path))
     .map((path) => `${path} has no row in ${CONTENTS}`);
 }

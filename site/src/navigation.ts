@@ -2,11 +2,10 @@ import { basename, join } from 'node:path';
 
 import type { DefaultTheme } from 'vitepress';
 
-import { CONTENTS, contents, documents, isDecision } from './contents.js';
+import { CONTENTS, contents } from './contents.js';
 import { entries } from './entries.js';
 import { siteLink } from './links.js';
-import { parse, textOf } from './markdown.js';
-import { filesIn, pagesFolder, read, repository } from './paths.js';
+import { filesIn, pagesFolder } from './paths.js';
 
 /** The types whose methods a program calls most, in the order of the sidebar. */
 const MAIN_TYPES = ['Store', 'DurableStore', 'SharedStore', 'Transaction', 'View', 'TableReader', 'TableWriter'];
@@ -31,14 +30,11 @@ function manualParts(): DefaultTheme.SidebarItem[] {
 }
 
 function manualSidebar(): DefaultTheme.SidebarItem[] {
-  const decisions = documents()
-    .filter(isDecision)
-    .map((path) => ({ text: textOf(parse(read(repository, path))[1]!).replace('ADR ', ''), link: `/${path}` }));
   const overview = [
     { text: 'Overview', link: '/' },
     { text: 'Contents', link: '/docs/' },
   ];
-  return [{ items: overview }, ...manualParts(), { text: 'Decision records', collapsed: true, items: decisions }];
+  return [{ items: overview }, ...manualParts()];
 }
 
 function referenceSidebar(): DefaultTheme.SidebarItem[] {

@@ -47,7 +47,7 @@ const weightOf = (id: string, term: string, stored?: Record<string, unknown>): n
   const isOnStore = id.includes('/Store.html');
   if (isTitle && /[a-z][A-Z]/.test(name)) return isOnStore ? 3 : id.includes('/memoir/core/') ? 1 : 1.5;
   if (isTitle && isOnStore) return 0.8;
-  if (/^\/(?:CHANGELOG|CONTRIBUTING|bench\/|raftd\/|src\/|test\/|docs\/adr\/|reference\/)/.test(id)) return 0.3;
+  if (/^\/(?:CHANGELOG|CONTRIBUTING|bench\/|raftd\/|src\/|test\/|docs\/design\/|reference\/)/.test(id)) return 0.3;
   if (id.includes('#row-')) return 0.5;
   if (/^\/(?:docs\/internals|cli)\//.test(id)) return 0.7;
   return titles.length === 0 ? 1.6 : 1;

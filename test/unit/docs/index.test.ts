@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { filesIn } from '../../support/repository/repository.js';
 
 const INDEX = 'docs/README.md';
-const documents = filesIn('.', (path) => /^(?:docs\/(?!adr\/\d).+|README|CHANGELOG)\.md$/.test(path));
+const documents = filesIn('.', (path) => /^(?:docs\/.+|README|CHANGELOG)\.md$/.test(path));
 const pages = documents.filter(({ path }) => path.startsWith('docs/') && path !== INDEX);
 const textOf = (path: string): string => documents.find((one) => one.path === path)!.text;
 

@@ -59,12 +59,10 @@ describe.each(documents.map((one) => [one.path, one.text] as const))('%s', (path
   });
 
   it('names only existing files', () => {
-    // CONTRIBUTING.md also names folders that do not exist yet.
-    const planned = (name: string) => path === 'CONTRIBUTING.md' && name.endsWith('/');
     const named = [...prose.matchAll(/`((?:src|test|docs|examples|scripts|bench)\/[\w./-]*)`/g)].map(
       ([, name]) => name!,
     );
-    expect(named.filter((name) => !planned(name) && !existsSync(join(root, name)))).toEqual([]);
+    expect(named.filter((name) => !existsSync(join(root, name)))).toEqual([]);
   });
 
   it('names only existing classes, types and error codes', () => {

@@ -51,11 +51,12 @@ describe('the table of stages', () => {
     expect([...unused, ...missing]).toEqual([]);
   });
 
-  it('is the list of stages in CONTRIBUTING.md', () => {
-    const section = readFileSync(join(root, 'CONTRIBUTING.md'), 'utf8')
-      .split(/^### /m)
-      .find((one) => one.startsWith('The gate'))!;
-    expect(section.match(/(?<=^\| `)[\w-]+(?=` +\|)/gm)).toEqual(stages.map(({ name }) => name));
+  it('prints each stage with what it runs', () => {
+    const lines = run('.ci/run', ['list']).split('\n');
+    const described = lines
+      .filter((line) => !line.endsWith('undefined'))
+      .flatMap((line) => /^ +(\w+) +\S/.exec(line)?.[1] ?? []);
+    expect(described).toEqual(stages.map(({ name }) => name));
   });
 
   it('refuses an unknown stage', () => {

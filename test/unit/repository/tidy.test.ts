@@ -74,9 +74,9 @@ describe('the repository', () => {
     expectNone(dateProblems(src), 'Use a Clock parameter.');
   });
 
-  it('uses the terms of CONTRIBUTING.md in its API', () => {
+  it('uses the terms of the glossary in its API', () => {
     const problems = src.filter((one) => isEntry(one.path)).flatMap(wordProblems);
-    expectNone(problems, 'See "Words" in CONTRIBUTING.md: batch, offset, row, change, view.');
+    expectNone(problems, 'See docs/reference/glossary.md: batch, offset, row, change, view.');
   });
 
   it('documents its exports', () => {

@@ -37,7 +37,7 @@ export function billOf({ fee, noteName }: Release, account: Row, total: Row): Ro
 }
 
 /**
- * @param accounts the current rows, as the release reads them. test/random/model/releases checks which of their fields survive
+ * @param accounts the current rows, as the release reads them. ../releases checks which of their fields survive
  * the writes of other releases.
  */
 export function expectedRows(

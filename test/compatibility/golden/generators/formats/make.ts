@@ -1,5 +1,6 @@
 /**
- * Writes the folders of a new format: `npx tsx test/compatibility/golden/generators/formats/make.ts format-1`, or `events-1` for a
+ * Writes the folders of a new format:
+ * `npx tsx test/compatibility/golden/generators/formats/make.ts format-1`, or `events-1` for a
  * store with events, `ids-2` for one with generated ids, `erased-3` for one with erased values, `streams-4` for one
  * with streams as state, `streams-5` for one with both, or `releases-6` and `releases-7` for several releases, without
  * and with an erasure, `timers-6` for one with timers, or `command-timers` for timers that run commands. Existing

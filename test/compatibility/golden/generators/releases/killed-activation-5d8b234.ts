@@ -2,7 +2,7 @@
  * Writes the folder `killed-activation-5d8b234`: a member of 0.10 that has ended in an activation, after its old store
  * had saved a snapshot. `cluster.json` has the cluster's entries, and the state hash of the other member after them.
  *
- *     npx tsx test/compatibility/golden/generators/releases/killed-activation-5d8b234.ts FOLDER BUILT_CHECKOUT_OF_5d8b234
+ *     npx tsx test/compatibility/golden/generators/releases/killed-activation-5d8b234.ts FOLDER BUILT_5d8b234
  */
 import assert from 'node:assert/strict';
 import { cpSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
