@@ -162,7 +162,7 @@ export const SUBJECTS = {
       ),
       // The parts that generate code, and those that read and write bytes. The stage `hosts` runs the rest.
       `on_newest tests csp test/{unit,random/property}/codecs/{avro,json,shapes,values}/ test/unit/core/core-store \
-        test/unit/{codecs/standard-schema/compile-zod,engine/tables/row-prefetch,query/group-keys} \
+        test/unit/{codecs/standard-schema/compile-zod,query/group-keys} \
         test/random/property/{codecs/generated-code,features/snapshots/ordered-rows,query/queries,store/selective-reads}`,
       `on_lts tests browser test/{unit,random/property}/codecs/{avro,bytes,json,keys,values}/ \
         test/random/property/{features/snapshots/snapshot,store/durable-store}`,

@@ -6,7 +6,6 @@ import type { ByteWriter } from '../bytes/byte-writer.js';
 import { ValueError } from '../bytes/value-error.js';
 import { convertingReader } from '../evolution/shape-converter.js';
 import { namedShapes } from '../shapes/named-shapes.js';
-import { recordPrefetcher, type PrefetchRecords } from '../shapes/record-prefetcher.js';
 import type { RecordShape, Shape } from '../shapes/shape.js';
 import { writeCanonical } from '../values/canonical-bytes.js';
 import { avscReader, bufferOf } from './avsc-reader.js';
@@ -33,7 +32,6 @@ export const avro: ByteCodec = {
     // Compiled when they are first needed: most coders encode either batches or snapshots, or only read.
     let writeRow: Write | undefined;
     let writeBoth: WriteWithCanonical | undefined;
-    let prefetch: PrefetchRecords | undefined;
     const recordCoder: RowCoder = {
       ...coder,
       write(row, to) {
@@ -45,10 +43,6 @@ export const avro: ByteCodec = {
           to.at = at;
           throw withPath(error, shape, row);
         }
-      },
-      prefetch(rows) {
-        prefetch ??= recordPrefetcher(shape);
-        return prefetch(rows);
       },
       writeWithCanonical(row, to, canonical) {
         writeBoth ??= canonicalRowWriter(shape, fieldWriters(type)) ?? writeSeparately(writeByAvsc);

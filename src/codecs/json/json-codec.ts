@@ -8,7 +8,6 @@ import { jsonAndCanonicalWriter, jsonWriter } from './json-writer.js';
 import { writeCanonical } from '../values/canonical-bytes.js';
 import type { Row } from '../definitions/index-definition.js';
 import type { WriteWithCanonical } from './canonical-record-writer.js';
-import { recordPrefetcher, type PrefetchRecords } from '../shapes/record-prefetcher.js';
 import { convertingReader } from '../evolution/shape-converter.js';
 
 /** The default codec: each row is an Avro string that contains JSON. It needs no code generation. */
@@ -17,7 +16,6 @@ export const json: ByteCodec = {
   coder(shape) {
     const write = jsonWriter(shape);
     let writeBoth: WriteWithCanonical | undefined;
-    let prefetch: PrefetchRecords | undefined;
     const writeSeparately: WriteWithCanonical = (row, to, canonical) => {
       write(row, to);
       writeCanonical(row, canonical);
@@ -25,10 +23,6 @@ export const json: ByteCodec = {
     return {
       schema: { type: 'string', memoir: 'json' },
       write: asString(write) as RowCoder['write'],
-      prefetch(rows) {
-        prefetch ??= recordPrefetcher(shape);
-        return prefetch(rows);
-      },
       writeWithCanonical: asString((row, to, canonical) => {
         // Compiled when it is first needed: most coders encode batches, not snapshots.
         writeBoth ??= jsonAndCanonicalWriter(shape) ?? writeSeparately;

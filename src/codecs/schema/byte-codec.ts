@@ -44,7 +44,5 @@ export interface RowCoder {
    * `canonical`. An optional optimisation for codecs that can do both faster in one pass.
    */
   readonly writeWithCanonical?: (row: unknown, to: ByteWriter, canonical: ByteWriter) => void;
-  /** An optional optimisation: loads the rows that are written next into the CPU cache. Ignore the returned number. */
-  readonly prefetch?: (rows: readonly unknown[]) => number;
   readonly read: RowReader;
 }

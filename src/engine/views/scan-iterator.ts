@@ -185,7 +185,6 @@ export class ScanIterator implements RowIterator {
     const rows = cachedRows(index.tree.leaves, leaf, table.rows, room);
     if (rows === undefined) return undefined;
     const taken = this.#head.skipInLeaf(room);
-    table.prefetch(rows, at, at + taken);
     this.#block = rows;
     this.#at = at;
     return taken;

@@ -119,8 +119,7 @@ export function checkCanonicalBytes(codec: ByteCodec): void {
 export function checkBothEncodings(codec: ByteCodec): void {
   fc.assert(
     fc.property(shapedRows, ({ shape, rows: given }) => {
-      const { write, writeWithCanonical, prefetch } = codec.coder(shape, 'tests');
-      if (prefetch !== undefined) expect(prefetch(given)).toBeTypeOf('number');
+      const { write, writeWithCanonical } = codec.coder(shape, 'tests');
       if (shape.kind === 'record') expect(writeWithCanonical).toBeDefined();
       for (const row of writeWithCanonical === undefined ? [] : given) {
         const [to, canonical, both, bothCanonical] = Array.from({ length: 4 }, () => new ByteWriter(1));
