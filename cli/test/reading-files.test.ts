@@ -180,7 +180,7 @@ describe('a file that holds no such table is refused', () => {
     [utf16, 'is not UTF-8, near line 1: say --encoding'],
     [Buffer.from(HEADER, 'utf16le'), 'is not UTF-8, near line 1: say --encoding'],
     [Buffer.from('PK\u0003\u0004'), 'is a workbook'],
-  ])('%#: %s', async (content, message) => {
+  ])('refuses the file %#', async (content, message) => {
     await expect(readTasks(content)).rejects.toThrow(message);
   });
 });
