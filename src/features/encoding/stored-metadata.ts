@@ -81,7 +81,7 @@ export class StoredMetadata extends StoreMetadata {
   streamPrefixes: readonly string[] = [];
   readonly #durable: StoredMetadata | undefined;
   /** The features that have not started yet: see `whenStored`. */
-  readonly #unused = new Set<{ readonly prefix: string; readonly start: () => void }>();
+  readonly #unused = new Set<{ readonly isOwn: (sequence: string) => boolean; readonly start: () => void }>();
 
   /** @param durable set if this instance includes pending batches: the durable metadata, which has the older ids */
   constructor(idWindow: number, hasHash = false, durable?: StoredMetadata) {
@@ -102,14 +102,14 @@ export class StoredMetadata extends StoreMetadata {
     this.jumps.startAfter(this.head, log);
   }
 
-  /** Calls `start` once, as soon as a loaded state or a batch of any process has a sequence with this prefix. */
-  whenStored(prefix: string, start: () => void): void {
-    this.#unused.add({ prefix, start });
+  /** Calls `start` once, as soon as a loaded state or a batch of any process has a sequence of the feature. */
+  whenStored(isOwn: (sequence: string) => boolean, start: () => void): void {
+    this.#unused.add({ isOwn, start });
     for (const name of this.lastValues.keys()) this.#startFeatures(name);
   }
 
   #startFeatures(sequence: string): void {
-    for (const one of this.#unused) if (sequence.startsWith(one.prefix) && this.#unused.delete(one)) one.start();
+    for (const one of this.#unused) if (one.isOwn(sequence) && this.#unused.delete(one)) one.start();
   }
 
   /** Replaces all metadata. `ids` may have more transaction ids than the deduplication window keeps. */

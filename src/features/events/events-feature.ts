@@ -1,4 +1,4 @@
-import { STATE_PREFIX } from '../../log/system-catalog/streams.js';
+import { isStreamSetting } from '../../log/system-catalog/streams.js';
 import type { Erasures } from '../../log/erasure/erasures.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';
 import { StateCache } from './decider-states/state-cache.js';
@@ -49,6 +49,6 @@ export function addEvents(parts: Needed): EventStreams {
   if (streamState.hasTables) hooks.add('storeEvents', (tx, changes) => streamState.record(tx, changes));
   const startRecording = hooks.reserve('stamp', (tx) => streamState.recordPrefixes(tx));
   if (streamState.hasTables) startRecording();
-  else pending.whenStored(STATE_PREFIX, startRecording);
+  else pending.whenStored(isStreamSetting, startRecording);
   return { openStream, pendingEvents, streamState, checkSkipped, deciderStates };
 }

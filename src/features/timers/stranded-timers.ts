@@ -40,6 +40,9 @@ export function reportStrandedTimers(parts: StrandedTimerParts): void {
   };
   const listener: Listener = { reset: check };
   feed.add(listener);
-  metadata.whenStored(TIMERS_SEQUENCE, () => (listener.deliver = check));
+  metadata.whenStored(
+    (sequence) => sequence === TIMERS_SEQUENCE,
+    () => (listener.deliver = check),
+  );
   check();
 }

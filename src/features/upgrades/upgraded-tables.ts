@@ -9,7 +9,7 @@ import type { Sequences } from '../../log/system-catalog/sequences.js';
 import {
   recordGuarded,
   recordLateWrite,
-  UPGRADE_FACT_PREFIX,
+  isUpgradeFact,
   upgradedTables,
   upgradeRelease,
   type UpgradedTable,
@@ -43,7 +43,7 @@ export function guardUpgradedTables(parts: UpgradeParts): void {
     guarded ??= guardedTables(parts, tx.storedSequences);
     if (guarded.length > 0) checkWrites(tx, guarded);
   });
-  pending.whenStored(UPGRADE_FACT_PREFIX, () => {
+  pending.whenStored(isUpgradeFact, () => {
     listener.deliver = ({ meta }) => meta['upgrade'] !== undefined && forget();
     startGuarding();
   });

@@ -30,7 +30,7 @@
 import { ATTEMPT_PREFIX } from './attempts.js';
 import { ENVIRONMENT_PREFIX } from './environment.js';
 import { codeSequence, dependencySequences, hiddenStateSequence, rebuildsIn } from './projection-dependencies.js';
-import { projectionsIn, projectionStatus, VERSION_PREFIX } from './projection-versions.js';
+import { isProjectionVersion, projectionsIn, projectionStatus, VERSION_PREFIX } from './projection-versions.js';
 import { RESTORE_PREFIX } from './restores.js';
 import { isHashedSequence, isSetting, type BatchSequences, type SequenceEntry, type Sequences } from './sequences.js';
 import { UPGRADE_FACT_PREFIX } from './upgrade-facts.js';
@@ -53,8 +53,7 @@ export function withoutUnknownProjections(sequences: Sequences, projections: rea
     projections.flatMap(({ name }) => [...projectionSequences(name), codeSequence(name), hiddenStateSequence(name)]),
   );
   const isOfProjection = (name: string): boolean =>
-    name.startsWith(VERSION_PREFIX) ||
-    !(isHashedSequence(name) || OTHER_UNHASHED.some((prefix) => name.startsWith(prefix)));
+    isProjectionVersion(name) || !(isHashedSequence(name) || OTHER_UNHASHED.some((prefix) => name.startsWith(prefix)));
   return new Map([...sequences].filter(([name]) => known.has(name) || !isOfProjection(name)));
 }
 

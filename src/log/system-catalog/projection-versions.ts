@@ -60,3 +60,5 @@ export function markMissed(tx: CatalogWriter, projection: string): void {
   const version = tx.storedSequences.get(sequence) ?? 0;
   if (version > 0) tx.recordSequence(sequence, -version);
 }
+
+export const isProjectionVersion = (sequence: string): boolean => sequence.startsWith(VERSION_PREFIX);

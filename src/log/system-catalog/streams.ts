@@ -1,6 +1,6 @@
 import { entriesUnder, valueIn, type AnySequences, type CatalogWriter, type Sequences } from './sequences.js';
 
-export const STATE_PREFIX = 'memoir.setting.streams.';
+const STATE_PREFIX = 'memoir.setting.streams.';
 const FORGOTTEN = 'memoir.forgotten-streams';
 
 /** The prefixes of the streams that are part of the state. */
@@ -19,3 +19,6 @@ export function hasForgottenStream(sequences: AnySequences): boolean {
 export function recordForgottenStream(tx: CatalogWriter): void {
   tx.recordSequence(FORGOTTEN, tx.offset);
 }
+
+/** True for a sequence that makes streams part of the state. */
+export const isStreamSetting = (sequence: string): boolean => sequence.startsWith(STATE_PREFIX);

@@ -88,3 +88,5 @@ function tableFact(kind: 'read' | 'firstLate' | 'lastLate', upgrade: string, tab
 function fact(kind: string, subject: string): string {
   return `${UPGRADE_FACT_PREFIX}${kind}.${subject}`;
 }
+
+export const isUpgradeFact = (sequence: string): boolean => sequence.startsWith(UPGRADE_FACT_PREFIX);

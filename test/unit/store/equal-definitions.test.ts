@@ -55,7 +55,7 @@ describe('stores with equal definitions', () => {
       const next = {
         ...itemsWith({ title: z.string() }, { fields: { title: { default: title } } }),
         drop,
-        retired: ['items.name'],
+        retired: drop.length === 0 ? ['items.name'] : [],
       };
       expect(await folder.run(next, items)).toEqual([{ id: 'a', title }]);
       expect(await folder.run(old, items)).toEqual([{ id: 'a', name: drop.length === 0 ? 'x' : undefined }]);

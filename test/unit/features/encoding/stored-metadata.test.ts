@@ -7,7 +7,7 @@ const batch = (offset: number, sequence: string) =>
 
 function watched(metadata = new StoredMetadata(10)) {
   const start = vi.fn<() => void>();
-  metadata.whenStored('memoir.feature.', start);
+  metadata.whenStored((sequence) => sequence.startsWith('memoir.feature.'), start);
   return { metadata, start };
 }
 

@@ -85,7 +85,7 @@ describe('a repair with the option latest', () => {
   });
 
   it('keeps releases that know only format 1 from appending to files that are still to be replaced', async () => {
-    cpSync(join(import.meta.dirname, '../../../golden/format-1/avro'), dir, { recursive: true });
+    cpSync(join(import.meta.dirname, '../../../compatibility/golden/format-1/avro'), dir, { recursive: true });
     let isDead = false;
     const rename = async (from: string, to: string) => {
       if (isDead) throw new Error('the process has died');

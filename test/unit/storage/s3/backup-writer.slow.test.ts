@@ -387,7 +387,7 @@ it('refuses a node whose newest snapshot is damaged, as backups to folders do', 
 });
 
 it('restores and continues the golden objects, and refuses a later format', async () => {
-  const dir = join(import.meta.dirname, '../../../golden/s3-1');
+  const dir = join(import.meta.dirname, '../../../compatibility/golden/s3-1');
   const keys = ['head.json.gz', ...readdirSync(join(dir, 'data')).map((name) => `data/${name}`)];
   const bucket = new MemoryBucket(new Map(keys.map((key) => [key, readFileSync(join(dir, key))])));
   const machine = await Machine.restored(bucket);

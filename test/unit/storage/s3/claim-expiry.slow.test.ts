@@ -178,7 +178,7 @@ describe('a manual claim', () => {
   });
 
   it('of the golden backup is taken over only after an operator has ended it', async () => {
-    const dir = join(import.meta.dirname, '../../../golden/s3-manual');
+    const dir = join(import.meta.dirname, '../../../compatibility/golden/s3-manual');
     const keys = ['head.json.gz', ...readdirSync(join(dir, 'data')).map((one) => `data/${one}`)];
     await using next = new Program(new MemoryBucket(new Map(keys.map((key) => [key, readFileSync(join(dir, key))]))));
     let pauses = 0;

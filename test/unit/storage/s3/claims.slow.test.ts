@@ -372,7 +372,7 @@ it.each([
   ['s3-aea08c07', true],
   ['s3-claimed', false],
 ])('restores and continues the golden backup %s', async (name, isPaused) => {
-  const dir = join(import.meta.dirname, '../../../golden', name);
+  const dir = join(import.meta.dirname, '../../../compatibility/golden', name);
   const keys = ['head.json.gz', ...readdirSync(join(dir, 'data')).map((one) => `data/${one}`)];
   const bucket = new MemoryBucket(new Map(keys.map((key) => [key, readFileSync(join(dir, key))])));
   const first = await new Program(bucket).open();

@@ -10,7 +10,7 @@ import { testFolder } from '../../../support/folders/temporary-folders.js';
 
 function folderOf08(): string {
   const dir = join(testFolder(), 'data');
-  cpSync(join(import.meta.dirname, '../../../golden/shop-b1932b6'), dir, { recursive: true });
+  cpSync(join(import.meta.dirname, '../../../compatibility/golden/shop-b1932b6'), dir, { recursive: true });
   return dir;
 }
 

@@ -10,7 +10,7 @@ import { testFolder } from '../../../../support/folders/temporary-folders.js';
 
 it('does not trust its stored boundary after 0.9 has rebuilt a projection, and rebuilds nothing', async () => {
   const dir = join(testFolder(), 'data');
-  cpSync(join(import.meta.dirname, '../../../../golden/rollback-9458382'), dir, { recursive: true });
+  cpSync(join(import.meta.dirname, '../../../../compatibility/golden/rollback-9458382'), dir, { recursive: true });
   const options = { ...program(1), log: fileLog({ dir, fsync: 'never' }) };
   for (const head of [6, 7]) {
     await using store = await openStore(options);
