@@ -15,7 +15,7 @@ export type Shown =
   | { readonly date: number }
   /** A part of the bytes, in hexadecimal. */
   | { readonly bytes: string; readonly length: number; readonly from?: number }
-  /** A number that JSON cannot represent, such as `12n` and `NaN`. */
+  /** A number that JSON cannot represent, such as `12n` and `NaN`, or a time in UTC. */
   | { readonly special: string }
   | { readonly list: readonly Shown[]; readonly length: number }
   | { readonly fields: Fields; readonly length: number };
@@ -101,6 +101,8 @@ export interface FieldChange {
   /** The old value. Absent if the row did not have the field. */
   readonly before?: Shown;
   readonly after?: Shown;
+  /** The values also differ after the parts that are shown. */
+  readonly differsLater?: true;
   /** On the last one of a list that was cut: how many are left out. */
   readonly more?: number;
 }
@@ -160,6 +162,8 @@ export interface BatchesAnswer {
   readonly batches: readonly BatchLine[];
   /** The cursor for the next page, which has the batches before this offset. */
   readonly next?: number;
+  /** On the last page: true if there were older ones, which are no longer retained. */
+  readonly isTruncated?: boolean;
 }
 
 /** A batch, with a part of its changes and of its events. */
@@ -285,7 +289,7 @@ export interface Answers {
   readonly batch: BatchAnswer;
   /** Its `size` counts the current streams, at any offset. */
   readonly streams: RowsAnswer;
-  readonly events: { readonly items: readonly StreamEventLine[]; readonly next?: number };
+  readonly events: { readonly items: readonly StreamEventLine[] } & Omit<BatchesAnswer, 'batches'>;
   readonly find: FindAnswer;
   readonly query: QueryAnswer;
   readonly sql: SqlAnswer;

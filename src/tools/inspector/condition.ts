@@ -1,6 +1,6 @@
 import { Buffer } from 'node:buffer';
 
-import { DEFINITION_OF, type HasDefinitions, type Shape } from '../../core/facade.js';
+import { DEFINITION_OF, MemoirError, messageOf, type HasDefinitions, type Shape } from '../../core/facade.js';
 import { parseTimeZone, timeOf } from '../../store/facade.js';
 import { unknownField } from './field-paths.js';
 import type { RequestParameters } from './request-parameters.js';
@@ -28,7 +28,15 @@ export async function conditionAsked(source: Source, table: string, parameters: 
 export function conditionOf(text: string, zone?: string, row: Shape = { kind: 'plain' }): RowTest {
   const found = SEARCH.exec(text);
   if (found !== null) return searchFor(found[1] ?? found[2] ?? found[3]!, zone);
-  return parseFilter(text, { unknownField: (field) => unknownField(row, field), timeOf: (time) => timeOf(time, zone) });
+  try {
+    return parseFilter(text, {
+      unknownField: (field) => unknownField(row, field),
+      timeOf: (time) => timeOf(time, zone),
+    });
+  } catch (error) {
+    if (/[=<>]/.test(text)) throw error;
+    throw new MemoirError('OptionInvalid', `${messageOf(error)}. To search for this text, put it in quotes`);
+  }
 }
 
 /** What rows hold. */
@@ -39,9 +47,11 @@ function searchFor(wanted: string, zone: string | undefined): RowTest {
   const pattern = new RegExp(wanted.replace(/[$()*+.?[\\\]^{|}]/g, '\\$&'), 'i');
   // Formatting is slow, so skip the types that the text cannot match.
   const fitsBytes = /^[\da-f]+$/i.test(wanted);
+  const fitsBigint = /\dn$/.test(wanted);
   const fitsUtc = /^[-\d:.]*[tz][-\d:.z]*$/i.test(wanted);
   const aheadAt = /^[-\d:. ]+$/.test(wanted) ? parseTimeZone(zone) : undefined;
   const contains = (value: Stored): boolean => {
+    if (typeof value === 'bigint') return pattern.test(fitsBigint ? `${value}n` : String(value));
     if (typeof value !== 'object' || value === null) return value !== undefined && pattern.test(String(value));
     if (value instanceof Uint8Array) return fitsBytes && pattern.test(Buffer.from(value).toString('hex'));
     if (Array.isArray(value)) return value.some(contains);

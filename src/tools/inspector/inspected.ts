@@ -1,6 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 
 import type { MemoirError } from '../../core/facade.js';
+import { internalsOf, SETUP } from '../../store/facade.js';
 import type { Answers, Bounds } from './answers.js';
 import { RequestProblem, type RequestParameters } from './request-parameters.js';
 import { oldestBatch, type Moment, type Source } from './source.js';
@@ -55,6 +56,17 @@ export function tableName({ source }: Inspected, parameters: RequestParameters):
   const name = parameters.required('table');
   if (!Object.hasOwn(source.stats().tables, name)) throw new RequestProblem(404, `there is no table ${name}`);
   return name;
+}
+
+/** The event type that a request filters by. A store skips the stored events of the types that it does not define. */
+export function eventTypeAsked({ source }: Inspected, parameters: RequestParameters): string | undefined {
+  const type = parameters.text('event');
+  if (type === undefined) return undefined;
+  const schema = internalsOf(source)[SETUP]?.().schema;
+  const known = schema?.events?.map(({ name }) => name) ?? [];
+  // A user's wrapper of a store has no schema.
+  if (schema === undefined || known.includes(type)) return type;
+  throw new RequestProblem(400, `there is no event type ${type}; the store defines ${known.join(', ') || 'none'}`);
 }
 
 /** The offset whose state the request is about; by default, the newest. */

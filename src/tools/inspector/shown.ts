@@ -9,6 +9,8 @@ interface Limits {
   readonly text: number;
   readonly items: number;
   readonly depth: number;
+  /** Shows times in UTC, and not in the zone of the browser. */
+  readonly inUtc?: true;
 }
 
 /** The limits for a cell of a table. */
@@ -79,7 +81,10 @@ class Cutter {
   }
 
   #object(value: object, depth: number): Shown {
-    if (value instanceof Date) return Number.isNaN(value.getTime()) ? { special: 'invalid date' } : { date: +value };
+    if (value instanceof Date) {
+      if (Number.isNaN(value.getTime())) return { special: 'invalid date' };
+      return this.#limits.inUtc ? { special: value.toISOString() } : { date: +value };
+    }
     if (value instanceof Uint8Array) return partOf(value, 0);
     const items = depth >= this.#limits.depth ? 0 : this.#limits.items;
     if (isIterable(value)) {
@@ -157,7 +162,7 @@ export function shownChange({ table, key, kind, before, after }: AnyChange): Sho
 /** The innermost paths at which two rows differ, each with its values. */
 export function changedFields(before: Row | undefined, after: Row | undefined): readonly FieldChange[] {
   const cutter = new Cutter(CELL);
-  const all = [...differences(before, after, '')];
+  const all = [...differences(before, after)];
   return all.slice(0, DIFFERENCES_MAX).map(([path, old, next], i) => {
     const from = startOfDifference(old, next);
     const show = (value: unknown) => (from === undefined ? cutter.value(value, 1) : partOf(value as string, from));
@@ -165,6 +170,7 @@ export function changedFields(before: Row | undefined, after: Row | undefined): 
       name: shortened(path, DETAIL.text),
       ...(old !== undefined && { before: show(old) }),
       ...(next !== undefined && { after: show(next) }),
+      ...(from !== undefined && differsLater(old as string, next as string, from) && { differsLater: true }),
       ...(i === DIFFERENCES_MAX - 1 && all.length > DIFFERENCES_MAX && { more: all.length - DIFFERENCES_MAX }),
     };
   });
@@ -172,7 +178,7 @@ export function changedFields(before: Row | undefined, after: Row | undefined): 
 
 type Difference = readonly [path: string, before: unknown, after: unknown];
 
-function* differences(before: Row | undefined, after: Row | undefined, prefix: string): Iterable<Difference> {
+export function* differences(before: Row | undefined, after: Row | undefined, prefix = ''): Iterable<Difference> {
   for (const name of differentNames(before, after)) {
     const old = valueOf(before, name);
     const next = valueOf(after, name);
@@ -194,6 +200,14 @@ function startOfDifference(a: unknown, b: unknown): number | undefined {
   while (a[same] === b[same]) same++;
   const from = Math.max(0, same - CONTEXT);
   return areTexts ? cutText(a, from).length : from;
+}
+
+/** True if two texts, or two byte arrays, also differ after the parts that begin at `from`. */
+function differsLater(a: string | Uint8Array, b: string | Uint8Array, from: number): boolean {
+  const rest = Math.max(a.length, b.length) - from - (typeof a === 'string' ? CELL.text : BYTES_MAX);
+  // Compare from the end, since an insertion shifts everything after it.
+  for (let i = 1; i <= rest; i++) if (a.at(-i) !== b.at(-i)) return true;
+  return false;
 }
 
 export function differentNames(before: Row | undefined, after: Row | undefined): readonly string[] {

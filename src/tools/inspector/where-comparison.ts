@@ -26,6 +26,8 @@ export interface Given {
   readonly field: string;
   /** The text as a time; NaN if it is none. */
   readonly time: number;
+  /** For a day, its last millisecond; otherwise `time`. */
+  readonly lastTime: number;
 }
 
 /** A condition on the field that a name means: the one with that name, or else one within an object or a list. */
@@ -54,10 +56,13 @@ export function comparison(path: Path, operator: Operator, given: Given): Condit
       { kind: 'some', path, where: comparison([], '=', given) },
       { kind: 'custom', test: refuseOtherTypes },
     );
-  const readings = readingsOf(given);
+  const readings = readingsOf(given.text, operator === '<=' || operator === '>' ? given.lastTime : given.time);
   const typed: Condition[] =
     operator === '='
-      ? [{ kind: 'in', path, values: [given.text, ...readings, ...(given.isNull ? [null] : [])] }]
+      ? [
+          { kind: 'in', path, values: [given.text, ...readings, ...(given.isNull ? [null] : [])] },
+          ...withinDay(path, given),
+        ]
       : [
           textComparison(path, operator, given.text),
           ...readings.map((value) => ({ kind: RANGES[operator], path, value })),
@@ -73,11 +78,16 @@ export function comparison(path: Path, operator: Operator, given: Given): Condit
   return anyOf(...typed, { kind: 'custom', test: testOtherTypes });
 }
 
+function withinDay(path: Path, { time, lastTime }: Given): readonly Condition[] {
+  const from: Condition = { kind: 'gte', path, value: new Date(time) };
+  return lastTime > time ? [allOf(from, { kind: 'lte', path, value: new Date(lastTime) })] : [];
+}
+
 /** The values besides a string that the text can stand for. */
-function readingsOf({ text, time }: Given): readonly (number | bigint | boolean | Date)[] {
+function readingsOf(text: string, time: number): readonly (number | bigint | boolean | Date)[] {
   return [
     ...(text.trim() === '' || Number.isNaN(Number(text)) ? [] : [Number(text)]),
-    ...(/^-?\d+$/.test(text) ? [BigInt(text)] : []),
+    ...(/^-?\d+n?$/.test(text) ? [BigInt(text.replace('n', ''))] : []),
     ...(text === 'true' || text === 'false' ? [text === 'true'] : []),
     ...(Number.isNaN(time) ? [] : [new Date(time)]),
   ];
@@ -105,7 +115,9 @@ function incomparable(value: unknown, { field, text }: Given): MemoirError {
   const scalar = value as number | bigint | boolean | Date;
   const example = typeOf(value) === 'object' ? 'lists or objects' : scalar.valueOf();
   const message = `${field} has values such as ${String(example)}, which ${text} cannot be compared with`;
-  return new MemoirError('OptionInvalid', message);
+  const word = text.toLowerCase();
+  const advice = word === 'null' || word === 'missing' ? `; write "${field} is ${word}" or "is not ${word}"` : '';
+  return new MemoirError('OptionInvalid', message + advice);
 }
 
 function anyOf(...of: readonly Condition[]): Condition {

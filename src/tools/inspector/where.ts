@@ -1,6 +1,6 @@
 import { MemoirError } from '../../core/facade.js';
 import { compileCondition, type Condition } from '../../query/facade.js';
-import { comparison, onField, OPERATORS } from './where-comparison.js';
+import { comparison, onField, OPERATORS, type Given } from './where-comparison.js';
 
 type Row = Readonly<Record<string, unknown>>;
 
@@ -21,6 +21,9 @@ interface Token {
   readonly kind: 'word' | 'quoted' | 'symbol' | 'end';
 }
 
+const DAY = /^(\d{4}-\d\d-\d\d)(Z?)$/i;
+const DAY_MS = 86_400_000;
+
 const TOKEN = /\s*(?:'((?:[^']|'')*)'|"((?:[^"]|"")*)"|(!=|<=|>=|[=<>()])|([^\s=<>!()'"]+)|(\S))/y;
 
 /**
@@ -29,7 +32,8 @@ const TOKEN = /\s*(?:'((?:[^']|'')*)'|"((?:[^"]|"")*)"|(!=|<=|>=|[=<>()])|([^\s=
  *
  * A comparison is a field, one of `= != < <= > >= contains`, and a value, which is parsed as the type that the field
  * has in the row. There is also `is null`, `is missing` and `is not …`. Text with spaces is in quotes, and
- * `address.city` is a field within an object.
+ * `address.city` is a field within an object. Comparisons are case-sensitive, `contains` too. Compared with a `Date`,
+ * a day such as `2026-03-01` means the whole day.
  *
  * @param text the condition
  * @param options the known fields, and how to read times; see {@link WhereOptions}
@@ -141,7 +145,10 @@ class Parser {
     const { kind, text } = this.#next;
     if (kind !== 'word' && kind !== 'quoted') throw invalid(this.#text, `expected a value instead of ${text}`);
     this.#at++;
-    const given = { text, isNull: kind === 'word' && text === 'null', field, time: this.#vocabulary.timeOf(text) };
+    const { kind: nextKind, text: next } = this.#next;
+    if (nextKind === 'word' && !/^(and|or)$/i.test(next))
+      throw invalid(this.#text, `${next} is not expected; put a value with spaces in quotes, or add "and" or "or"`);
+    const given = { text, isNull: kind === 'word' && text === 'null', field, ...timesOf(text, this.#vocabulary) };
     return onField(field, (path) => comparison(path, operator, given));
   }
 
@@ -153,6 +160,16 @@ class Parser {
     if (problem !== undefined) throw invalid(this.#text, problem);
     return text;
   }
+}
+
+/** The first and the last millisecond that a text means. A day ends where the next begins, since clocks can change. */
+function timesOf(text: string, { timeOf }: Vocabulary): Pick<Given, 'time' | 'lastTime'> {
+  const time = timeOf(text);
+  const [, day, zone] = DAY.exec(text) ?? [];
+  if (day === undefined || Number.isNaN(time + Date.parse(day))) return { time, lastTime: time };
+  const end = timeOf(new Date(Date.parse(day) + DAY_MS).toISOString().replace(/T.*/, zone!));
+  // The day after 9999-12-31 may not be readable.
+  return { time, lastTime: (Number.isNaN(end) ? time + DAY_MS : end) - 1 };
 }
 
 function invalid(text: string, problem: string): MemoirError {

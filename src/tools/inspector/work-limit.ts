@@ -9,6 +9,8 @@ const REQUEST_MS = 60;
 
 /** Limits the time of a search per request; the page requests the rest. Also yields to the event loop regularly. */
 export class WorkLimit {
+  /** True if the last call of `goOn` or `takeTurns` has let other work run. */
+  hasPaused = false;
   readonly #elapsed: () => number;
   readonly #end: number;
   readonly #slice: TimeSlice;
@@ -32,7 +34,8 @@ export class WorkLimit {
 
   /** Pauses if the time slice is over, but ignores the limit: for a search that cannot be resumed. Returns true. */
   async takeTurns(): Promise<true> {
-    if (this.#slice.isDue()) await this.#slice.pause();
+    this.hasPaused = this.#slice.isDue();
+    if (this.hasPaused) await this.#slice.pause();
     return true;
   }
 }

@@ -1,7 +1,7 @@
 import { recordedCommand } from '../../../store/facade.js';
 import { systemChangesLast, systemTableOfChange, withoutRecording } from '../../../core/facade.js';
 import type { BatchLine } from '../answers.js';
-import { offsetAsked, type Answer } from '../inspected.js';
+import { eventTypeAsked, offsetAsked, type Answer } from '../inspected.js';
 import { CELL, DETAIL, shortened, shown, shownChange, shownFields } from '../shown.js';
 import { batchAt, BATCHES_AT_ONCE, batchesIn, oldestBatch, type AnyBatch, type AnyChange } from '../source.js';
 import { WorkLimit } from '../work-limit.js';
@@ -14,9 +14,11 @@ const FIRST = 3;
 const CHANGES_MAX = 100;
 
 /** The newest batches between two offsets that concern a table, an actor or an event type. */
-export const batchesAnswer: Answer<'batches'> = async ({ source }, parameters) => {
+export const batchesAnswer: Answer<'batches'> = async (inspected, parameters) => {
+  const { source } = inspected;
   const limit = parameters.count('limit', 100, BATCHES_MAX);
-  const [table, actor, event] = ['table', 'actor', 'event'].map((name) => parameters.text(name));
+  const [table, actor] = ['table', 'actor'].map((name) => parameters.text(name));
+  const event = eventTypeAsked(inspected, parameters);
   const isWanted = ({ meta, changes, events }: AnyBatch): boolean =>
     (actor === undefined || meta.actor === actor) &&
     (table === undefined || changes.some((change) => change.table === table)) &&
@@ -34,7 +36,7 @@ export const batchesAnswer: Answer<'batches'> = async ({ source }, parameters) =
       if (isWanted(batch) && batches.push(batchLine(batch)) === limit) break;
     }
   }
-  return { batches, ...(hasOlder() && { next }) };
+  return hasOlder() ? { batches, next } : { batches, isTruncated: oldestBatch(source) > 1 };
 };
 
 /** A batch with its changes and its events from the position `from` on. */

@@ -9,6 +9,8 @@ import type { SqlResult } from '../sql-runner.js';
 /** The maximum numbers of rows and of columns in an answer. */
 const ROWS_MAX = 200;
 const COLUMNS_MAX = 40;
+/** SQL reads times in UTC, so a time from a result can be pasted into a statement. */
+const SQL_CELL = { ...CELL, inUtc: true } as const;
 
 /** The result of a statement at a moment. */
 export const sqlAnswer: Answer<'sql'> = async (inspected, parameters) => {
@@ -29,7 +31,7 @@ function firstRows({ columns, rows: all }: SqlResult, offset: number): SqlAnswer
   const rows: Fields[] = [];
   for (const row of all) {
     if (rows.length === ROWS_MAX) return { offset, columns, rows, hasMore: true };
-    rows.push(names.map((name, i) => [name, shown(row[i], CELL)]));
+    rows.push(names.map((name, i) => [name, shown(row[i], SQL_CELL)]));
   }
   return { offset, columns, rows, hasMore: false };
 }

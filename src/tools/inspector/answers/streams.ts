@@ -1,7 +1,7 @@
 import { binarySearch } from '../../../core/facade.js';
 import { internalsOf, PAST, type AnyStream } from '../../../store/facade.js';
 import type { ShownRow, StreamEventLine } from '../answers.js';
-import { offsetAsked, type Answer } from '../inspected.js';
+import { eventTypeAsked, offsetAsked, type Answer } from '../inspected.js';
 import { RequestProblem } from '../request-parameters.js';
 import { CELL, shown, shownFields } from '../shown.js';
 import type { Source } from '../source.js';
@@ -38,7 +38,7 @@ export const streamsAnswer: Answer<'streams'> = async ({ source }, parameters) =
 export const eventsAnswer: Answer<'events'> = async (inspected, parameters) => {
   const { source } = inspected;
   const name = parameters.required('stream');
-  const wanted = parameters.text('event');
+  const wanted = eventTypeAsked(inspected, parameters);
   const after = parameters.count('after', 0);
   const limit = parameters.count('limit', 100, ITEMS_MAX);
   if (!(await streamHeads(source)).has(name)) return { items: [] };
@@ -50,11 +50,11 @@ export const eventsAnswer: Answer<'events'> = async (inspected, parameters) => {
     if (offset <= after) return { items };
     if (items.length === limit) return { items, next: position + 1 };
     if (wanted === undefined || type === wanted) items.push({ position, offset, at, type, data: shown(data, CELL) });
-    // During a pause, the next events can leave the memory.
-    if (!(await work.goOn()) || stream.floor > floor) return { items, next: position };
+    // During a pause, the next events can leave the memory. Reading `floor` can take milliseconds.
+    if (!(await work.goOn()) || (work.hasPaused && stream.floor > floor)) return { items, next: position };
   }
   // A shared log may have older events than those in memory.
-  return { items, ...(floor > 1 && last >= floor && { next: floor }) };
+  return floor > 1 && last >= floor ? { items, next: floor } : { items, isTruncated: floor > 1 };
 };
 
 async function streamHeads(source: Source): Promise<ReadonlyMap<string, number>> {

@@ -84,6 +84,7 @@ class Page implements Screen {
   }
 
   go(change: Partial<Place>): void {
+    this.#message.hidden = true;
     const place = { ...this.place, ...change };
     const hash = hashOf(place);
     if (hash === location.hash) return;
@@ -176,8 +177,8 @@ class Page implements Screen {
     if (bounds.lineage !== known.lineage) {
       // After a restore, the remembered offsets refer to different batches, so reset them.
       this.since = undefined;
-      this.tell('The store has been restored. This is its new state.');
       this.go({ at: undefined, row: '', batch: undefined });
+      this.tell('The store has been restored. This is its new state.');
       this.update();
     } else if (bounds.lastErasure !== known.lastErasure) this.update();
     else if (bounds.head !== known.head) {

@@ -19,7 +19,7 @@ export interface Screen {
   readonly since: number | undefined;
   /** Navigates, by changing some properties of the current place. */
   go(change: Partial<Place>): void;
-  /** Shows a message briefly. An error stays until the next message. */
+  /** Shows a message briefly, and at most until the next `go`. */
   tell(message: string, isError?: boolean): void;
   fail(error: unknown): void;
   /** Marks moments on the time slider. */

@@ -83,16 +83,22 @@ export function timeNode(time: number): HTMLElement {
   return h('time', { dateTime: iso, title: iso }, text + offset);
 }
 
-/** Renders the old and new values of the changed fields. */
-export function changeNodes(fields: readonly FieldChange[], kind: string): readonly Node[] {
-  return fields.map(({ name, before, after, more }) =>
+/** Renders the old and new values of the changed fields. @param showAll links to the whole of a value that was cut */
+export function changeNodes(
+  fields: readonly FieldChange[],
+  kind: string,
+  showAll: (value: Shown, which: { readonly field: number; readonly side: string }) => readonly Node[],
+): readonly Node[] {
+  const linkTo = (field: number, side: 'before' | 'after') => showAll(fields[field]![side] ?? null, { field, side });
+  return fields.map(({ name, before, after, differsLater, more }, i) =>
     h(
       'div',
       { className: 'change' },
       h('span', { className: 'name' }, ...textNodes(name)),
-      ...(kind === 'insert' ? [] : [h('del', {}, valueNode(before, kind === 'update'))]),
+      ...(kind === 'insert' ? [] : [h('del', {}, valueNode(before, kind === 'update')), ...linkTo(i, 'before')]),
       ...(kind === 'update' ? [' → '] : []),
-      ...(kind === 'delete' ? [] : [h('ins', {}, valueNode(after, kind === 'update'))]),
+      ...(kind === 'delete' ? [] : [h('ins', {}, valueNode(after, kind === 'update')), ...linkTo(i, 'after')]),
+      ...(differsLater ? [h('p', {}, dim('More differs after the part that is shown.'))] : []),
       ...(more === undefined ? [] : [h('p', {}, dim(`and ${formatNumber(more)} more: see the row before and after`))]),
     ),
   );

@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { createStore, event, openStore, table } from 'memoir';
 import { inspector } from 'memoir/inspector';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { openShop } from '../../../../examples/inspector.js';
 import { sharedLog } from '../../../../src/storage/blocks/shared-log.js';
@@ -57,10 +57,37 @@ describe('streams', () => {
     store.transact((tx) => tx.stream('kept').truncate(2));
     const { get } = await serve(inspector(store));
     expect(await positionsOf(get, { stream: 'kept' })).toEqual([3, 2]);
+    expect((await get('events', { stream: 'kept', before: 2 })).isTruncated).toBe(true);
+    expect((await get('events', { stream: 'logged', before: 2 })).isTruncated).toBe(false);
     store.compact(4);
     expect(await positionsOf(get, { stream: 'kept' })).toEqual([3, 2]);
     expect(await positionsOf(get, { stream: 'logged' })).toEqual([2]);
     expect(await streamsOf(get, { at: 3 })).toEqual(['"kept" 2', '"logged"']);
+  });
+
+  it('ask for their floor only after a pause, since that can read files', async () => {
+    const store = createStore({ tables, events });
+    for (let count = 0; count < 50; count++) store.transact((tx) => tx.emit('Counted', { count }, { stream: 'all' }));
+    const { get } = await serve(inspector(store));
+    const floor = vi.spyOn(Object.getPrototypeOf(store.stream('all')) as { floor: number }, 'floor', 'get');
+    const now = vi.spyOn(performance, 'now').mockReturnValue(performance.now());
+    onTestFinished(() => [floor, now].forEach((spy) => spy.mockRestore()));
+    expect((await get('events', { stream: 'all' })).items).toHaveLength(50);
+    expect(floor).toHaveBeenCalledOnce();
+  });
+
+  it('refuse a filter by a type that the store does not read, as the log does', async () => {
+    const medium = new BlockMedium();
+    const log = () => sharedLog(() => Promise.resolve(medium.openErasable()), { name: 'test', writers: 'many' });
+    const old = await openStore({ tables, events, log: log(), retain: 'all' });
+    await old.transact((tx) => tx.emit('Noted', { note: '' }, { stream: 'all' }));
+    await old.close();
+    const { Counted } = events;
+    await using store = await openStore({ tables, events: { Counted }, log: log(), retain: 'all', retired: ['Noted'] });
+    const { get } = await serve(inspector(store));
+    expect([(await get('batch', { at: 1 })).eventCount, await positionsOf(get, { stream: 'all' })]).toEqual([0, []]);
+    for (const name of ['events', 'batches'] as const)
+      await expect(get(name, { stream: 'all', event: 'Noted' })).rejects.toThrow('the store defines Counted');
   });
 
   it('have neither erased values nor erased names', async () => {

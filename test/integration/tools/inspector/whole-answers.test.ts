@@ -1,8 +1,9 @@
 import * as t from 'io-ts';
 import { createStore, describeSchema, openStore, table } from 'memoir';
-import { inspector } from 'memoir/inspector';
+import { inspector, type InspectorHandler } from 'memoir/inspector';
 import { chromium, type Browser, type Page } from 'playwright';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import * as z from 'zod';
 
 import { sharedLog } from '../../../../src/storage/blocks/shared-log.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
@@ -43,7 +44,11 @@ async function open(hash = ''): Promise<Page> {
     });
   }
   const sql = sqlOn(describeSchema({ tables }));
-  const { url } = await serve(inspector(store, { sql, queries: { all: (db) => db.items.scan() } }));
+  return visit(inspector(store, { sql, queries: { all: (db) => db.items.scan() } }), hash);
+}
+
+async function visit(handler: InspectorHandler, hash = ''): Promise<Page> {
+  const { url } = await serve(handler);
   const page = await browser.newPage({ viewport: { width: 1200, height: 700 }, timezoneId: 'Europe/Paris' });
   const problems: Error[] = [];
   page.on('pageerror', (error) => problems.push(error));
@@ -97,7 +102,7 @@ it('shows where a row has changed, and says what a sort ignores', async () => {
   await expect
     .poll(() => page.locator('.history .change').allTextContents())
     .toEqual([
-      'text… " word word word old", 3,003 characters → … " word word word new", 3,003 characters',
+      'text… " word word word old", 3,003 charactersShow all → … " word word word new", 3,003 charactersShow all',
       'data.a.b.c.d.e1 → 2',
     ]);
 });
@@ -138,6 +143,8 @@ it('goes to the batch of each time that it shows, and refuses what is no time or
   }
   await enter(page, 'Go to batch or time', '#7');
   await see(page, 'There is no batch 7: enter 0 to 6.');
+  await goTo('2', 2);
+  expect(await page.locator('.message').isHidden()).toBe(true);
 });
 
 it('draws a line for each group, with all digits of its number', async () => {
@@ -148,4 +155,76 @@ it('draws a line for each group, with all digits of its number', async () => {
   expect(await page.locator('.plot path').count()).toBe(8);
   await page.getByLabel('Interval').selectOption('By second');
   await see(page, 'Only the newest part');
+});
+
+it('says that a long text differs in more places, and leads to both values, in the history and the batch', async () => {
+  const store = createStore({ tables });
+  const texts = [`Dear ${LONG}100`, `Hiya ${LONG}900`] as const;
+  store.transact((tx) => tx.items.insert({ id: 1, prio: 1, text: texts[0], data: 0 }));
+  store.transact((tx) => tx.items.update(1, { prio: 2, text: texts[1] }));
+  store.transact((tx) => tx.items.update(1, { text: '' }));
+  const page = await visit(inspector(store), '#batch=2');
+  for (const list of ['.changes', '.history [data-key="2"]']) {
+    await page.locator(list).getByText('More differs').waitFor();
+    for (const [i, text] of texts.entries()) {
+      await page.locator(list).getByText('Show all').nth(i).click();
+      expect(await page.locator('dialog pre').textContent()).toBe(text);
+      await page.keyboard.press('Escape');
+      await page.locator('dialog').waitFor({ state: 'detached' });
+    }
+    await page.locator('tbody td').first().click();
+  }
+});
+
+it('says why a list of events or batches ends, or is empty', async () => {
+  const store = createStore({ tables, events });
+  for (const stream of ['gone', 'part', 'part', 'whole'])
+    store.transact((tx) => tx.emit('Noted', { text: '' }, { stream }));
+  store.compact(3);
+  const page = await visit(inspector(store));
+  const lists = [
+    ['view=streams&name=gone', 0, 'Older events are no longer retained.'],
+    ['view=log', 2, 'Older batches are no longer retained.'],
+    ['view=log&event=Notd', 0, 'there is no event type Notd; the store defines Noted'],
+    ['view=log&actor=ada', 0, 'Older batches are no longer retained.'],
+    ['view=streams&name=part&event=Noted', 1, 'Older events are no longer retained.'],
+    ['view=streams&name=whole&at=3', 0, 'No events up to this moment.'],
+  ] as const;
+  for (const [hash, count, end] of lists) {
+    await page.evaluate(`location.hash = '${hash}'`);
+    await page.locator('.batches + p', { hasText: end }).waitFor();
+    expect(await page.locator('.batches li').count(), hash).toBe(count);
+  }
+});
+
+it('shows the times of SQL in UTC, so that they can be pasted into a statement', async () => {
+  const time = '2026-11-01T10:00:00.250Z';
+  const dated = { tasks: table(z.object({ id: z.string(), due: z.date() }), { primaryKey: 'id' }) };
+  const store = createStore({ tables: dated, clock: () => Date.parse(time) });
+  store.transact((tx) => tx.tasks.insert({ id: 'a', due: new Date(time) }));
+  const sql = `select due, 1 as n from tasks where due = '${time}'`;
+  const hash = `#${new URLSearchParams({ view: 'sql', chart: '1', sql }).toString()}`;
+  const page = await visit(inspector(store, { sql: sqlOn(describeSchema({ tables: dated })) }), hash);
+  await page.locator('td').getByText(time, { exact: true }).waitFor();
+  await page.locator('.legend').getByText(`${time} #1`).waitFor();
+});
+
+it('leaves the history of a busy row alone while it is read, and leads to the newer changes', async () => {
+  const store = createStore({ tables });
+  const change = (count: number) => {
+    for (let i = 0; i < count; i++)
+      store.transact((tx) => tx.items.put({ id: 1, prio: store.head, text: '', data: 0 }));
+    return page.locator('aside dd', { hasText: new RegExp(`^${store.head - 1}$`) }).waitFor({ state: 'attached' });
+  };
+  store.transact((tx) => tx.items.insert({ id: 1, prio: 0, text: '', data: 0 }));
+  const page = await visit(inspector(store));
+  await page.locator('tbody td').first().click();
+  await change(120);
+  const entry = page.locator('.history [data-key="30"] ins');
+  await entry.selectText();
+  const box = await entry.boundingBox();
+  await change(150);
+  expect([await page.evaluate('String(getSelection())'), await entry.boundingBox()]).toEqual(['29', box]);
+  await click(page, 'Newer changes');
+  await page.locator('.history [data-key="271"]').waitFor();
 });

@@ -61,6 +61,25 @@ describe('a filter', () => {
     expect(conditionOf('due = "2026-03-29 01:30"', 'Europe/Paris')({ due })).toBe(true);
   });
 
+  it("takes a bare date as the whole day in the user's zone, also when the clocks change", () => {
+    const times = ['01T03:59:59.999', '01T04:00', '02T04:59:59.999', '02T05:00'];
+    const rows = times.map((time) => ({ due: new Date(`2026-11-${time}Z`) }));
+    expect(rows.map(conditionOf('due = 2026-11-01', 'America/New_York'))).toEqual([false, true, true, false]);
+    expect(rows.map(conditionOf('due = 2026-11-01Z', 'America/New_York'))).toEqual([true, true, false, false]);
+    expect(holds('due <= 9999-12-31')).toBe(true);
+  });
+
+  it('finds a bigint as the page shows it', () => {
+    expect(['12', '12n', 'n'].map((text) => conditionOf(text)({ a: 12n }))).toEqual([true, true, false]);
+  });
+
+  it('advises quotes for several words, but not for a comparison', () => {
+    const shape = { kind: 'record', fields: [] } as never;
+    for (const text of ['Printer 12', 'it is broken', '2026-03-01 10:00:00.000', "O'Brien"])
+      expect(() => conditionOf(text, 'UTC', shape), text).toThrow('To search for this text, put it in quotes');
+    expect(() => conditionOf('pri = 1', 'UTC', shape)).toThrow(/^(?!.*quotes).*no field pri/);
+  });
+
   it('is a condition if it has more than one word', () => {
     expect(holds('count = 17 and id = t1')).toBe(true);
     expect(() => holds('two words')).toThrow('expected =, <, contains or the like after two');
@@ -70,7 +89,7 @@ describe('a filter', () => {
     expect(holds('due = "2026-03-01 11:00"', 'Europe/Paris')).toBe(true);
     expect(holds('due = 2026-03-01T10:00', 'Europe/Paris')).toBe(false);
     expect(holds('due = 2026-03-01T10:00Z', 'Europe/Paris')).toBe(true);
-    expect(holds('due > 2026-03-01', 'America/New_York')).toBe(true);
+    expect(holds('due >= 2026-03-01', 'America/New_York')).toBe(true);
     expect(holds('winter = 2026-01-01T05:00', 'America/New_York')).toBe(true);
     expect(() => holds('due > 2026-02-30')).toThrow('cannot be compared');
     expect(() => holds('due = soon')).toThrow('cannot be compared');

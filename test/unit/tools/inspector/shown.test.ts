@@ -96,6 +96,16 @@ describe('a change', () => {
     expect(bytes!.after).toEqual({ bytes: `${'00'.repeat(16)}ff`, from: 82, length: 99 });
   });
 
+  it('says if texts or bytes differ again after the part that it shows', () => {
+    const middle = 'as agreed, '.repeat(20);
+    const differsLater = (a: unknown, b: unknown) => changedFields({ a }, { a: b })[0]!.differsLater;
+    expect(differsLater(`Dear ${middle}100.`, `Hiya ${middle}900.`)).toBe(true);
+    expect(differsLater(`Dear ${middle}`, `Dear Ada, ${middle}`)).toBeUndefined();
+    expect(differsLater('Dear', `Dear ${middle}`)).toBe(true);
+    const ones = (count: number) => new Uint8Array(99).fill(1, 0, count);
+    expect([32, 33].map((count) => differsLater(ones(0), ones(count)))).toEqual([undefined, true]);
+  });
+
   it('counts the differences that it leaves out', () => {
     const changes = changedFields({ a: [] }, { a: Array.from({ length: 130 }, () => 1) });
     expect([changes.length, changes.at(-1)!.more]).toEqual([100, 30]);

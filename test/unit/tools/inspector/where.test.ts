@@ -38,6 +38,38 @@ describe('parseWhere', () => {
     expect(parseWhere('a != 1')({ a: NaN })).toBe(true);
   });
 
+  it.each([
+    ['=', [false, true, true, false]],
+    ['!=', [true, false, false, true]],
+    ['<', [true, false, false, false]],
+    ['<=', [true, true, true, false]],
+    ['>', [false, false, false, true]],
+    ['>=', [false, true, true, true]],
+  ])('compares a Date with the whole of a day by %s', (operator, expected) => {
+    const rows = [-1, 0, 86_399_999, 86_400_000].map((ms) => ({ due: new Date(Date.UTC(2026, 10, 1) + ms) }));
+    expect(rows.map(parseWhere(`due ${operator} 2026-11-01`))).toEqual(expected);
+  });
+
+  it('finds a day in a list, and compares a text or a time exactly', () => {
+    const noon = new Date('2026-11-01T12:00Z');
+    expect(parseWhere('a contains 2026-11-01')({ a: [noon] })).toBe(true);
+    expect(parseWhere('a = 2026-11-01T00:00Z or b = 2026-11-01')({ a: noon, b: noon.toISOString() })).toBe(false);
+  });
+
+  it('reads a bigint with its n', () => {
+    const rows = [2n ** 53n, 2n ** 53n + 1n].map((a) => ({ a }));
+    expect(rows.map(parseWhere('a = 9007199254740993n'))).toEqual([false, true]);
+  });
+
+  it.each([
+    ['city = New York', 'put a value with spaces in quotes'],
+    ['(due > 2026-11-01 10:00:00.000)', 'put a value with spaces in quotes'],
+    ['prio = null', 'write "prio is null"'],
+    ['prio != missing', '"is not missing"'],
+  ])('advises the right form for %s', (text, advice) => {
+    expect(() => parseWhere(text)({ prio: 1 })).toThrow(advice);
+  });
+
   it('reads a time once, however many rows there are', () => {
     let reads = 0;
     const condition = parseWhere('due < soon', { timeOf: () => ++reads });

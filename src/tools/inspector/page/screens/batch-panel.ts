@@ -49,7 +49,7 @@ export class BatchPanel implements Part {
       ...(command === undefined ? [] : [h('h3', {}, 'Command'), valueNode(command)]),
       ...showAll(this.#screen, [command ?? null, ...meta.map(([, value]) => value)], { at: offset }),
       h('h3', {}, countOf(changes, 'row')),
-      ...this.#list(batch, changes, 'More rows', ({ shown }) => shown.map((change) => this.#change(change))),
+      ...this.#list(batch, changes, 'More rows', ({ shown }) => shown.map((one) => this.#change(one, offset))),
       ...(eventCount === 0 ? [] : [h('h3', {}, countOf(eventCount, 'event'))]),
       ...this.#list(batch, eventCount, 'More events', ({ eventData, from }) =>
         eventData.map((event, i) =>
@@ -80,18 +80,20 @@ export class BatchPanel implements Part {
     return list.childElementCount < count ? [list, more] : [list];
   }
 
-  #change({ table, key, keyParts, kind, fields }: ShownChange): HTMLElement {
+  #change({ table, key, keyParts, kind, fields }: ShownChange, at: number): HTMLElement {
     const open = link([...textNodes(`${table} `), ...keyNodes(keyParts)], 'Open the row', () =>
       openRow(this.#screen, { table, key }),
     );
     const head = h('div', { className: 'when' }, h('span', { className: kind }, kind), open);
-    return h('li', {}, head, ...changeNodes(fields, kind));
+    const asked = { table, key, at, recorded: true };
+    const changes = changeNodes(fields, kind, (value, which) => showAll(this.#screen, [value], { ...asked, ...which }));
+    return h('li', {}, head, ...changes);
   }
 
   async #undo(offset: number): Promise<void> {
     const undone = await ask('undo', { offset });
-    this.#screen.tell(`Undone by batch ${formatNumber(undone.offset)}. To redo it, undo that one.`);
     this.#screen.go({ at: undefined, batch: undone.offset });
+    this.#screen.tell(`Undone by batch ${formatNumber(undone.offset)}. To redo it, undo that one.`);
   }
 }
 

@@ -29,7 +29,7 @@ export class ChartPanel implements Part {
   constructor(screen: Screen, subject: () => RequestValues | undefined) {
     this.#screen = screen;
     this.#subject = subject;
-    this.#chart = new LineChart((at) => screen.go({ at }));
+    this.#chart = new LineChart((at) => screen.go({ at }), screen.place.view === 'sql');
     this.#every.append(
       h('option', { value: '' }, 'All batches'),
       ...Object.entries(UNITS)

@@ -12,6 +12,7 @@ export class LineChart {
   readonly #cursor = svg('line', { class: 'cursor', y1: '0', y2: '100%' });
   readonly element = h('div', { hidden: true }, this.#plot, this.#legend);
   readonly #go: (offset: number) => void;
+  readonly #timeOf: (point: SeriesPoint) => string;
   #points: readonly SeriesPoint[] = [];
   #lines: readonly string[] = [];
   #offset = 0;
@@ -19,8 +20,9 @@ export class LineChart {
   #index = -1;
 
   /** @param go moves the page to an offset */
-  constructor(go: (offset: number) => void) {
+  constructor(go: (offset: number) => void, inUtc: boolean) {
     this.#go = go;
+    this.#timeOf = ({ at }) => (inUtc ? new Date(at).toISOString() : timeNode(at).textContent);
     this.#plot.onclick = (event) => this.#choose(this.#indexAt(event));
     this.#plot.onpointermove = (event) => this.#describe(this.#indexAt(event));
     this.#plot.onpointerleave = () => this.#describe(this.#index);
@@ -59,7 +61,7 @@ export class LineChart {
       svg('text', { x: '-8', y: `${y(tick)}%`, dy: '0.35em', 'text-anchor': 'end' }, shortNumber(tick)),
     ]);
     const times = Object.entries({ start: points[0]!, end: points.at(-1)! }).map(([anchor, point]) =>
-      svg('text', { x: `${this.#x(point)}%`, y: '100%', dy: '1.4em', 'text-anchor': anchor }, timeText(point)),
+      svg('text', { x: `${this.#x(point)}%`, y: '100%', dy: '1.4em', 'text-anchor': anchor }, this.#timeOf(point)),
     );
     const paths = lines.map((line, i) => svg('path', { ...styleOf(i), d: this.#path(line, y) }));
     // Only the lines are stretched, so that the text keeps its shape at any width.
@@ -108,7 +110,7 @@ export class LineChart {
     });
     const others = this.#lines.length - LINES_MAX;
     this.#legend.replaceChildren(
-      point === undefined ? dim('Before the first point') : dim(timeNode(point.at), ` #${formatNumber(point.offset)}`),
+      point === undefined ? dim('Before the first point') : dim(this.#timeOf(point), ` #${formatNumber(point.offset)}`),
       ...entries,
       ...(others > 0 ? [dim(`${others} more not drawn: narrow the statement with WHERE`)] : []),
     );
@@ -163,8 +165,4 @@ function ticksOf(values: readonly number[]): readonly number[] {
 function shortNumber(value: number): string {
   const notation = value !== 0 && Math.abs(value) < 0.001 ? 'scientific' : 'compact';
   return value.toLocaleString('en', { notation, maximumSignificantDigits: 3 });
-}
-
-function timeText({ at }: SeriesPoint): string {
-  return timeNode(at).textContent;
 }

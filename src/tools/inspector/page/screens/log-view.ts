@@ -11,8 +11,8 @@ export function logView(screen: Screen): Part {
   return new NewestFirst(screen, {
     label: 'Log',
     many: 'batches',
-    filters: { table, actor: searchField('Actor'), event: searchField('Event type') },
-    load: (values) => ask('batches', values).then(({ batches, next }) => ({ items: batches, next })),
+    filters: { table, actor: searchField('Actor', 'Actor (whole name)'), event: searchField('Event type') },
+    load: (values) => ask('batches', values).then(({ batches, ...rest }) => ({ items: batches, ...rest })),
     columns: (batch) => [
       h('span', {}, `#${formatNumber(batch.offset)}`),
       timeNode(batch.at),
@@ -39,6 +39,6 @@ export function streamView(screen: Screen, stream: string): Part {
   });
 }
 
-function searchField(label: string): HTMLInputElement {
-  return h('input', { type: 'search', placeholder: label, ariaLabel: label, className: 'part' });
+function searchField(label: string, placeholder = label): HTMLInputElement {
+  return h('input', { type: 'search', placeholder, ariaLabel: label, className: 'part' });
 }

@@ -13,6 +13,7 @@ interface Found<Item> {
   readonly items: readonly Item[];
   /** The value of `before` for the older items. */
   readonly next?: number | undefined;
+  readonly isTruncated?: boolean;
 }
 
 interface Listing<Item> {
@@ -32,7 +33,9 @@ export class NewestFirst<Item extends { readonly offset: number }> implements Pa
   readonly #screen: Screen;
   readonly #listing: Listing<Item>;
   readonly #list = h('ol', { className: 'batches' });
-  readonly #scroller = h('div', { className: 'grid' }, this.#list);
+  /** Says why the list ends. */
+  readonly #end = h('p', { className: 'empty' });
+  readonly #scroller = h('div', { className: 'grid' }, this.#list, this.#end);
   readonly #status = h('span', { className: 'dim', role: 'status' });
   readonly #newer: HTMLElement;
   readonly #older: HTMLElement;
@@ -41,6 +44,7 @@ export class NewestFirst<Item extends { readonly offset: number }> implements Pa
   /** The offset up to which the list is complete. */
   #top = 0;
   #next: number | undefined;
+  #isTruncated = false;
   #followed = 0;
 
   constructor(screen: Screen, listing: Listing<Item>) {
@@ -52,7 +56,6 @@ export class NewestFirst<Item extends { readonly offset: number }> implements Pa
       this.#loads.run((isStale) => this.#start(isStale));
     });
     this.#older = button(`Older ${listing.many}`, '', () => this.#loads.run((isStale) => this.#addOlder(isStale)));
-    this.#list.dataset['empty'] = `No ${listing.many} up to this moment.`;
     const { label, heading = '', filters } = listing;
     for (const [name, control] of Object.entries(filters))
       control.onchange = () => screen.go({ [name]: control.value });
@@ -82,6 +85,7 @@ export class NewestFirst<Item extends { readonly offset: number }> implements Pa
       if (isStale()) return;
       if (next === undefined && this.#followed < FOLLOWED_MAX) {
         this.#list.prepend(...this.#lines(items));
+        if (items.length > 0) this.#showEnd();
         this.#followed += items.length;
         this.#top = Math.max(this.#top, offset, items[0]?.offset ?? 0);
       } else if (this.#scroller.scrollTop === 0 && !isInUse(this.#list)) await this.#start(isStale);
@@ -100,9 +104,15 @@ export class NewestFirst<Item extends { readonly offset: number }> implements Pa
   async #start(isStale: () => boolean): Promise<void> {
     const { offset } = this.#screen;
     this.#list.ariaBusy = 'true';
-    // If the search fails, no lines may be added to the old ones.
+    // If the search fails, new batches start it again.
     this.#followed = Infinity;
-    const found = await this.#search(isStale, {}, (items) => draw(this.#list, ...this.#lines(items)));
+    const found = await this.#search(isStale, {}, (items) => draw(this.#list, ...this.#lines(items))).catch(
+      (error: unknown) => {
+        this.#list.replaceChildren();
+        this.#end.textContent = (error as Error).message;
+        throw error;
+      },
+    );
     this.#top = Math.max(offset, found.items[0]?.offset ?? 0);
     this.#followed = 0;
     this.#newer.hidden = true;
@@ -124,18 +134,31 @@ export class NewestFirst<Item extends { readonly offset: number }> implements Pa
     const asked = { ...range, at, table: place.table, actor: place.actor, event: place.event };
     const items: Item[] = [];
     for (let { before } = range; ;) {
-      const { items: added, next } = await this.#listing.load({ ...asked, before, limit: LIMIT - items.length });
+      const {
+        items: added,
+        next,
+        isTruncated = false,
+      } = await this.#listing.load({ ...asked, before, limit: LIMIT - items.length });
       items.push(...added);
       const isDone = next === undefined || items.length >= LIMIT || isStale();
       if (show !== undefined) {
         show(items, added);
         this.#next = next;
+        this.#isTruncated = isTruncated;
+        this.#showEnd();
         this.#older.hidden = next === undefined || !isDone || isStale();
         this.#status.textContent = isDone ? '' : `Searched down to number ${formatNumber(next)}`;
       }
       if (isDone) return { items, next };
       before = next;
     }
+  }
+
+  #showEnd(): void {
+    const { many } = this.#listing;
+    const isEmpty = this.#next === undefined && this.#list.childElementCount === 0;
+    const otherwise = isEmpty ? `No ${many} up to this moment.` : '';
+    this.#end.textContent = this.#isTruncated ? `Older ${many} are no longer retained.` : otherwise;
   }
 
   #lines(items: readonly Item[]): readonly HTMLElement[] {

@@ -1,17 +1,18 @@
 import type { RowAnswer, RowEvent, RowLink } from '../../answers.js';
 import { ask, Newest } from '../client.js';
 import { dim, formatNumber, h, iconButton, link } from '../dom.js';
-import { draw, keyed } from '../draw.js';
+import { draw, isInUse, keyed } from '../draw.js';
 import { openRow, rowAt, type Part, type Screen } from '../screen.js';
 import { showAll } from './text-dialog.js';
 import { changeNodes, fieldNode, keyNodes, metaNodes, textNodes, timeNode } from '../values.js';
 
-/** Shows a row at the selected offset, with its history. */
+/** Shows a row at the selected offset, with its history. New batches leave the history alone while it is being read. */
 export class RowPanel implements Part {
   readonly element = h('aside', { ariaLabel: 'Row' });
   readonly #screen: Screen;
   readonly #loads: Newest;
   #shown = '';
+  #listed: Pick<RowAnswer, 'history' | 'isCut'> = { history: [], isCut: false };
 
   constructor(screen: Screen) {
     this.#screen = screen;
@@ -23,23 +24,31 @@ export class RowPanel implements Part {
   }
 
   follow(): void {
-    this.#loads.refresh(() => this.#load());
+    this.#loads.refresh(() => this.#load(true));
   }
 
-  async #load(): Promise<void> {
+  async #load(isRefresh = false): Promise<void> {
     const { place, at } = this.#screen;
     const row = rowAt(place);
     if (row === undefined) return;
     const answer = await ask('row', { ...row, at });
     if (!this.element.isConnected) return;
+    if (!isRefresh || !this.#isBeingRead()) this.#listed = answer;
     this.#show(row, answer);
     if (this.#shown !== place.row) this.element.scrollTop = 0;
     this.#shown = place.row;
     this.#screen.mark(answer.history.map((event) => event.offset));
   }
 
-  #show(row: RowKey, { offset, keyParts, fields, links, history, isCut }: RowAnswer): void {
-    const current = history.find((event) => event.offset <= offset);
+  #isBeingRead(): boolean {
+    const list = this.element.querySelector('.history');
+    return list !== null && (this.element.scrollTop > 0 || list.matches(':hover') || isInUse(list));
+  }
+
+  #show(row: RowKey, { offset, keyParts, fields, links, history: newest }: RowAnswer): void {
+    const { history, isCut } = this.#listed;
+    const current = newest.find((event) => event.offset <= offset)?.offset;
+    const hasNewer = (newest[0]?.offset ?? 0) > (history[0]?.offset ?? 0);
     const title = h('h2', {}, dim(...textNodes(`${row.table} `)), ...keyNodes(keyParts));
     const close = iconButton('close', 'Close (Esc)', () => this.#screen.go({ row: '' }));
     const follow = (to: RowLink): void => openRow(this.#screen, to);
@@ -58,22 +67,24 @@ export class RowPanel implements Part {
       values === undefined
         ? h('p', { className: 'empty' }, 'The row does not exist at this moment.')
         : h('dl', {}, ...values),
-      h('h3', {}, 'History'),
+      h('h3', {}, 'History ', ...(hasNewer ? [link('Newer changes', '', () => this.update())] : [])),
       h(
         'ol',
         { className: 'history' },
-        ...history.map((event) => keyed(event.offset, this.#event(event, event === current))),
+        ...history.map((event) => keyed(event.offset, this.#event(row, event, event.offset === current))),
       ),
       ...(isCut ? [dim('It has changed more often. Move in time to see the rest.')] : []),
-      ...(history.length === 0 ? [dim('It is older than the log.')] : []),
+      ...(!isCut && history.at(-1)?.kind !== 'insert' ? [dim('It is older than the log.')] : []),
     );
   }
 
-  #event({ offset, at, kind, meta, fields }: RowEvent, isCurrent: boolean): HTMLElement {
+  #event(row: RowKey, { offset, at, kind, meta, fields }: RowEvent, isCurrent: boolean): HTMLElement {
     const jump = link(`#${formatNumber(offset)}`, 'Go to this moment', () => this.#screen.go({ at: offset }));
     const head = [jump, timeNode(at), h('span', { className: kind }, kind), ...metaNodes(meta)];
     // List no fields for an insert: they are visible in the row above, or in its next change.
-    const changes = kind === 'insert' ? [] : changeNodes(fields, kind);
+    const changes = changeNodes(kind === 'insert' ? [] : fields, kind, (value, which) =>
+      showAll(this.#screen, [value], { ...row, ...which, at: offset }),
+    );
     return h('li', { ariaCurrent: String(isCurrent) }, h('div', { className: 'when' }, ...head), ...changes);
   }
 }

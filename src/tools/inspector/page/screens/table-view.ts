@@ -20,7 +20,9 @@ export class TableView implements Part {
   readonly #filter = h('input', {
     type: 'search',
     placeholder: 'Filter, such as queue = mail and priority >= 5',
-    title: 'A word, or a condition with = != < <= > >= contains, is null, is missing, and, or, not. Key: /',
+    title:
+      'A word or a text in quotes, in any case; or a case-sensitive condition with ' +
+      '= != < <= > >= contains, is null, is missing, and, or, not. Key: /',
     ariaLabel: 'Filter',
     className: 'filter',
     spellcheck: false,
@@ -181,11 +183,11 @@ export class TableView implements Part {
     const { where } = this.#screen.place;
     const before = (this.#starts.length - 1) * LIMIT;
     const range = `${formatNumber(before + 1)} to ${formatNumber(before + found)}`;
-    if (searched !== undefined) return `${formatNumber(searched)} of ${countOf(size, 'row')} searched`;
+    const all = countOf(size, this.#table === undefined ? 'stream' : 'row');
+    if (searched !== undefined) return `${formatNumber(searched)} of ${all} searched`;
     if (this.#table === undefined) return found === 0 ? '' : range;
-    if (where === '') return found === 0 ? '' : `${range} of ${countOf(size, 'row')}`;
+    if (where === '') return found === 0 ? '' : `${range} of ${all}`;
     const isAll = before === 0 && found < LIMIT;
-    const all = countOf(size, 'row');
     return isAll ? `${formatNumber(found)} of ${all}` : `${range} of those found in ${all}`;
   }
 
@@ -214,8 +216,9 @@ export class TableView implements Part {
       if (isStale() || where !== this.#screen.place.where) return;
       if (hasGaps) note = ' The search has left out the moments at which this projection was not up to date.';
       if (found !== undefined) {
+        this.#screen.go({ at: found });
         if (note !== '') this.#screen.tell(`Found at batch ${formatNumber(found)}.${note}`);
-        return this.#screen.go({ at: found });
+        return;
       }
       if (next === undefined)
         return this.#screen.tell(`No row has ever fulfilled the filter, as far back as the log goes.${note}`);

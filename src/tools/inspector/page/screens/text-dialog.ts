@@ -14,7 +14,7 @@ export function showAll(screen: Screen, parts: readonly Shown[], value: RequestV
 function isIncomplete(value: Shown): boolean {
   if (typeof value !== 'object' || value === null) return false;
   if (!('length' in value)) return 'special' in value && value.special.includes('…');
-  if ('text' in value) return true;
+  if ('text' in value) return value.text.length < value.length;
   if ('bytes' in value) return value.bytes.length / 2 < value.length;
   const items = 'list' in value ? value.list : value.fields.map(([, item]) => item);
   return items.length < value.length || items.some(isIncomplete);

@@ -123,9 +123,9 @@ export class TimeBar implements Part {
       this.#screen.go({ at });
     } else if (text !== '') {
       const { offset, batchesAtTime = 0 } = await ask('moment', { time: text, zone: ZONE });
+      this.#screen.go({ at: offset });
       if (batchesAtTime > 1)
         this.#screen.tell(`${formatNumber(batchesAtTime)} batches have this time. This is the last.`);
-      this.#screen.go({ at: offset });
     }
   }
 }
