@@ -88,7 +88,7 @@ class Run {
         return this.#diff(this.#offsetBefore(step.from), this.#offsetBefore(step.to));
       case 'history':
         return store
-          .history(step.table, keyOf(step.table, step.key) as never)
+          .history(step.table, keyOf(step.table, step.key) as never, { from: store.floor })
           .filter(({ offset }) => offset > this.#offsetBefore(this.#keep))
           .map(({ offset, kind, before, after }) => ({
             offset,
@@ -156,8 +156,10 @@ function statement(tx: Writer, one: Statement, iterators: Iterator<Row>[]): unkn
       case 'put':
         return tx[one.table].put(one.row);
       case 'update': {
-        const without = Object.fromEntries(one.without.map((name) => [name, undefined]));
-        return tx[one.table].update(keyOf(one.table, one.key), { ...one.patch, ...without });
+        // Only a callback can remove a field.
+        const removing = (row: Row) =>
+          Object.fromEntries(Object.entries({ ...row, ...one.patch }).filter(([name]) => !one.without.includes(name)));
+        return tx[one.table].update(keyOf(one.table, one.key), one.without.length === 0 ? one.patch : removing);
       }
       case 'delete':
         return tx[one.table].delete(keyOf(one.table, one.key));
