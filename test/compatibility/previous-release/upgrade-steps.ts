@@ -32,4 +32,16 @@ export const EDITS: readonly Edit[] = [
     from: 'merge(fork, { events: true,',
     to: "merge(fork, { events: true, ignoreWarnings: ['projection'],",
   },
+  {
+    step: 'Remove `allowIncomplete`',
+    path: 'examples/recipes/attachments.ts',
+    from: 'allowIncomplete: true',
+    to: "keep: ['attachments.id', 'all:meta']",
+  },
+  {
+    step: 'Stop reading `isComplete`',
+    path: 'docs/history/erasure.md',
+    from: 'receipt.isComplete',
+    to: 'receipt.kept.length === 0',
+  },
 ];
