@@ -54,7 +54,7 @@ export function Desk({ agent, client }: { agent: string; client: DeskClient }) {
           <span>
             {explain(rejection)} {name === 'answer' && <q>{(input as { text: string }).text}</q>}
           </span>
-          <button onClick={() => client.dismiss(id)}>Dismiss</button>
+          <button onClick={() => void client.dismiss(id)}>Dismiss</button>
         </p>
       ))}
       <div className="board" aria-busy={isLoading}>

@@ -24,8 +24,10 @@ export interface ConnectOptions<S extends Tables, C, U extends User = User> {
    * them in this client's store, `discard` to delete them, or `keep` to decide on a later page. Some may have run
    * already: `send` does not repeat them in the same store, but `run` would. Default: none, so they are kept, with
    * the warning `CommandsHeld`.
+   *
+   * Those with an `error` were kept by `keepRefused`. `send` moves them to this client's `status.refused`.
    */
-  readonly onUnassigned?: (commands: readonly WaitingCommand[]) => Assignment | Promise<Assignment>;
+  readonly onUnassigned?: (commands: readonly (WaitingCommand | RefusedCommand)[]) => Assignment | Promise<Assignment>;
   /** The tables that the server has, or some of them. */
   readonly tables: S;
   /** The commands that `run` can call, by name: the same definitions as on the server. Default: none. */
@@ -60,6 +62,8 @@ export interface ConnectOptions<S extends Tables, C, U extends User = User> {
   /**
    * Keeps each command that the server refuses in `status.refused` until `dismiss` is called, so that the user's input
    * is not lost. With `storage`, it survives a reload, and does not go to `onError`. Default: false.
+   *
+   * If its error has the code `OutcomeUnknown`, the server no longer knows whether the command has run.
    */
   readonly keepRefused?: boolean;
   /** How long rows stay synced after the last subscriber of their query has left, in ms. Default: 5,000. */
@@ -231,8 +235,13 @@ export interface Client<S extends Tables, C> extends Disposable {
   undo(): Promise<UndoResult>;
   /** Redoes the command that the user has undone last. It returns and rejects as `undo` does. */
   redo(): Promise<UndoResult>;
-  /** Removes a command from `status.refused`, in all tabs. Ignores an id that is not there. */
-  dismiss(id: string): void;
+  /**
+   * Removes a command from `status.refused`, in all tabs. Ignores an id that is not there. The write starts
+   * immediately. The promise resolves once it is stored, or `onError` has been told that the storage fails.
+   *
+   * @throws (rejects) `StoreClosed` if the client is closed
+   */
+  dismiss(id: string): Promise<void>;
   /** The current connection state and waiting commands. */
   readonly status: ClientStatus;
   /** Emits the status at once, and then each change. */
@@ -243,7 +252,8 @@ export interface Client<S extends Tables, C> extends Disposable {
   reconnect(): void;
   /**
    * Ends all live queries and closes the connection.
-   * @param options `forget: true` also deletes the user's data under the name `storage`, for all stores, as at a logout
+   * @param options `forget: true` also deletes the user's data under the name `storage`, for all stores, as at a
+   * logout. That includes the waiting and the refused commands.
    * @throws (rejects) `LogRefused` if that data is not deleted within two seconds
    */
   close(options?: { readonly forget?: boolean }): Promise<void>;

@@ -167,10 +167,13 @@ export class SyncedClient {
     return this.run(REDO, null);
   }
 
-  dismiss(id: string): void {
+  async dismiss(id: string): Promise<void> {
+    if (this.#closed !== undefined) throw closedError();
+    if (!this.#queue.refused.list.some((one) => one.id === id)) return;
     this.#queue.refused.dismiss(id);
-    void this.#storage?.syncQueue();
+    const stored = this.#storage?.dismiss(id);
     this.#publish();
+    await stored;
   }
 
   get status(): ClientStatus {

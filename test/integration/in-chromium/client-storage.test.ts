@@ -129,7 +129,7 @@ it('keeps refused commands for all tabs with `keepRefused`, until one of them di
   await writer.close();
   const [sender, other] = [open(), open(offline)];
   await expect.poll(() => [sender, other].flatMap(inputsOf)).toEqual(['early', 'late', 'early', 'late']);
-  other.dismiss(other.status.refused[0]!.id);
+  await other.dismiss(other.status.refused[0]!.id);
   await expect.poll(() => inputsOf(sender)).toEqual(['late']);
   for (const tab of [sender, other]) await tab.close();
   const last = open(offline);

@@ -48,6 +48,7 @@ export async function workWithoutStorage(world: World, user: User): Promise<void
 export async function finish(world: World, user: User): Promise<void> {
   await settleOnline(world, user);
   await wakeAll(world, user);
+  if (world.keepsRefused) await world.open([]);
   await eventually(world, SETTLING_MS, () => [...convergenceFaults(world), ...leftoverFaults(world)]);
 }
 

@@ -41,6 +41,7 @@ export function convergenceFaults(world: World): string[] {
   const unsettled = commands.filter(({ tab, outcome }) => tab.page.isRunning && outcome === undefined);
   return [
     ...unsent.map(({ label }) => `${label} has not reached the server`),
+    ...world.refusals.settledFaults(),
     ...unsettled.map(({ label }) => `the promise of ${label} is pending`),
     ...runningTabs.flatMap(({ name, status, waiting, results }) => [
       ...(status.connection === 'online' ? [] : [`${name} is ${status.connection}`]),
@@ -56,7 +57,8 @@ export function convergenceFaults(world: World): string[] {
 export function leftoverFaults(world: World): string[] {
   const { server, commands } = world;
   const rejected = commands.filter(({ label }) => server.journal[server.indexOf(label)]?.isAccepted === false);
-  const unreported = rejected.filter((command) => !command.isReported && !mayBeLost(world, command));
+  const isKnown = (command: MadeCommand): boolean => command.isReported || world.refusals.wasKept(command);
+  const unreported = rejected.filter((command) => !isKnown(command) && !mayBeLost(world, command));
   return [
     ...unreported.map(({ label }) => `nobody was told that ${label} was rejected`),
     ...world.storedCommands().map(({ label }) => `${label} is still stored`),

@@ -13,4 +13,6 @@ export interface MadeCommand extends Command {
   isReported: boolean;
   /** True once the database has held it. */
   wasStored: boolean;
+  /** The tabs in which the user has dismissed its refusal. */
+  readonly dismissals: Tab[];
 }

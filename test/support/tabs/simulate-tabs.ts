@@ -15,15 +15,16 @@ const FIRST_CARDS = 6;
 const PAUSES_MS = [5, 50, 50, 300, 300, 1500, 6000];
 
 /** @throws if a guarantee does not hold, with the seed and the steps */
-export async function simulateTabs(mode: Mode, seed: number): Promise<World> {
-  const world = new World(mode, seed);
+export async function simulateTabs(mode: Mode, seed: number, keepsRefused = false): Promise<World> {
+  const world = new World(mode, seed, keepsRefused);
   try {
     await takeSteps(world, new User(world));
     return world;
   } catch (error) {
     const journal = world.server.journal.map(({ label, isAccepted }, i) => `${i}:${label}${isAccepted ? '' : '!'}`);
+    const variant = keepsRefused ? `${mode} with keepRefused` : mode;
     const lines = [
-      `${mode}, seed ${seed}, at ${world.loop.now} ms: ${(error as Error).message}`,
+      `${variant}, seed ${seed}, at ${world.loop.now} ms: ${(error as Error).message}`,
       `To repeat: MEMOIR_SEED=${seed} MEMOIR_SEEDS=1 npm run test:long -- tabs`,
       ...world.log,
       `The server's states, each after a command (! if rejected): ${journal.join(' ')}`,

@@ -20,12 +20,14 @@ export function possibleSteps(world: World, user: User): Step[] {
 function tabSteps(world: World, user: User): (readonly [number, Step])[] {
   const { random, tabs, runningTabs } = world;
   const suspended = tabs.filter(({ page }) => !page.isRunning);
+  const listing = runningTabs.filter(({ refused }) => refused.length > 0);
   const onOneOf = (some: readonly Tab[], weight: number, act: (tab: Tab) => Promise<unknown>) =>
     [some.length === 0 ? 0 : weight, () => act(random.pick(some))] as const;
   return [
     [tabs.length < TABS_MAX ? 8 : 0, () => user.open()],
     onOneOf(runningTabs, 24, (tab) => user.makeCommand(tab)),
     onOneOf(runningTabs, 8, (tab) => commandAndLeave(world, user, tab)),
+    onOneOf(listing, 14, (tab) => dismiss(world, user, tab)),
     onOneOf(runningTabs, 10, (tab) => user.toggleQuery(tab)),
     onOneOf(runningTabs, 5, (tab) => user.setVisibility(tab, tab.page.state === 'hidden' ? 'visible' : 'hidden')),
     onOneOf(runningTabs, 4, (tab) => user.reload(tab)),
@@ -51,8 +53,16 @@ function surroundingSteps(world: World, user: User): (readonly [number, Step])[]
 }
 
 async function commandAndLeave(world: World, user: User, tab: Tab): Promise<void> {
-  const { loop, random } = world;
   await user.makeCommand(tab);
+  await leaveSoon(world, user, tab);
+}
+
+async function dismiss(world: World, user: User, tab: Tab): Promise<void> {
+  await world.dismiss(tab, world.random.pick(tab.refused));
+  if (world.random.bool(0.5)) await leaveSoon(world, user, tab);
+}
+
+async function leaveSoon({ loop, random }: World, user: User, tab: Tab): Promise<void> {
   await loop.advance(random.below(random.pick([4, 15, 100])));
   if (random.bool(0.3)) await user.reload(tab);
   else await user.leave(tab, random.pick(['close', 'kill', 'freeze', 'cache'] as const));

@@ -35,6 +35,7 @@ export class Tab {
     readonly name: string,
     browser: Browser,
     observer: TabObserver,
+    readonly keepsRefused = false,
   ) {
     this.page = new Page(browser);
     this.openedAt = browser.loop.now;
@@ -44,7 +45,8 @@ export class Tab {
     const commands = defineCommands(memoir, tables, (tx, command) => handle(memoir, tx, command));
     const onError = (error: unknown): void => observer.onError(this, error);
     this.#query = memoir.queryOn(tables);
-    this.#client = memoir.connect({ url: '/', tables, commands, user: USER, storage: 'board', onError });
+    const options = { url: '/', tables, commands, user: USER, storage: 'board', keepRefused: keepsRefused };
+    this.#client = memoir.connect({ ...options, onError });
     this.#client.statusChanges().subscribe(() => this.#update());
   }
 
@@ -57,6 +59,15 @@ export class Tab {
     return new Map(
       this.status.waiting.map((one) => [(one.input as Command['input']).label, one.needsServer !== undefined]),
     );
+  }
+
+  /** The labels in `status.refused`. */
+  get refused(): readonly string[] {
+    return this.status.refused.map(({ input }) => (input as Command['input']).label);
+  }
+
+  dismiss(label: string): Promise<void> {
+    return this.#client.dismiss(this.status.refused[this.refused.indexOf(label)]!.id);
   }
 
   subscribe(view: View): void {

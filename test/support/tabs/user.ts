@@ -22,7 +22,8 @@ export class User {
   }
 
   open(views: readonly View[] = this.#someViews()): Promise<Tab> {
-    return this.#world.open(views);
+    const world = this.#world;
+    return world.open(views, world.keepsRefused && world.random.bool(0.8));
   }
 
   async reload(tab: Tab): Promise<void> {
@@ -62,7 +63,7 @@ export class User {
     await this.setVisibility(tab, 'visible');
     const shown = [...tab.results.values()].flatMap(({ view, value }) => view.cardsIn(value as never));
     const command = this.#commandOn(shown.length > 0 && random.bool(0.85) ? shown : server.cards, 'c');
-    const isForbidden = random.bool(0.12);
+    const isForbidden = random.bool(world.keepsRefused ? 0.4 : 0.12);
     if (isForbidden) server.forbidden.add(command.input.label);
     world.note(`${tab.name} runs ${describe(command)}${isForbidden ? ', which the server will reject' : ''}`);
     const isOpening = !world.browser.database.isOpenIn(tab.page.realm);

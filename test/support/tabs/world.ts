@@ -10,6 +10,7 @@ import type { Browser } from './browser/page.js';
 import { WebLocks } from './browser/web-locks.js';
 import { EventLoop } from './event-loop.js';
 import type { MadeCommand } from './made-command.js';
+import { RefusalChecker } from './refusal-checker.js';
 import { ResultChecker } from './result-checker.js';
 import { Server } from './server.js';
 import { Tab, type Emission } from './tab.js';
@@ -36,11 +37,14 @@ export class World {
   /** The tabs whose connection to the database the browser has closed. */
   readonly disconnected = new Set<Tab>();
   readonly log: string[] = [];
+  readonly refusals = new RefusalChecker(this);
   readonly #checkers = new Map<Tab, ResultChecker>();
 
   constructor(
     readonly mode: Mode,
     seed: number,
+    /** If true, most tabs have the option `keepRefused`. */
+    readonly keepsRefused = false,
   ) {
     this.random = new TestRandom(seed);
     const loop = (this.loop = new EventLoop(this.random));
@@ -54,7 +58,10 @@ export class World {
       channels: new BroadcastChannels(),
       suspendsInTransactions: mode === 'stalling',
     };
-    this.browser.database.onChange = () => this.storedCommands().forEach((command) => (command.wasStored = true));
+    this.browser.database.onChange = () => {
+      for (const command of this.storedCommands()) command.wasStored = true;
+      if (keepsRefused) this.refusals.checkStorage();
+    };
   }
 
   /** Those that have not ended. */
@@ -77,12 +84,13 @@ export class World {
     });
   }
 
-  async open(views: readonly View[]): Promise<Tab> {
+  async open(views: readonly View[], keepsRefused = this.keepsRefused): Promise<Tab> {
     const name = `tab ${this.#checkers.size + 1}`;
     this.note(`open ${name} with ${views.map((view) => `"${view.name}"`).join(', ')}`);
+    if (keepsRefused) this.note('  and with keepRefused');
     let tab!: Tab;
     await this.loop.run(() => {
-      tab = new Tab(name, this.browser, { onUpdate: this.#onUpdate, onError: this.#onError });
+      tab = new Tab(name, this.browser, { onUpdate: this.#onUpdate, onError: this.#onError }, keepsRefused);
       this.#checkers.set(tab, new ResultChecker(tab, this.server, this.commands));
       for (const view of views) tab.subscribe(view);
     });
@@ -90,7 +98,14 @@ export class World {
   }
 
   async run(tab: Tab, command: Command): Promise<MadeCommand> {
-    const made: MadeCommand = { ...command, label: command.input.label, tab, isReported: false, wasStored: false };
+    const made: MadeCommand = {
+      ...command,
+      label: command.input.label,
+      tab,
+      isReported: false,
+      wasStored: false,
+      dismissals: [],
+    };
     const onAccepted = (value: unknown): void => {
       made.outcome = 'accepted';
       this.loop.post(STORING_MS, () => tab.page.isRunning && (made.confirmedAt = this.loop.now));
@@ -106,6 +121,12 @@ export class World {
     this.commands.push(made);
     await this.loop.run(() => void tab.run(command).then(onAccepted, onRejected));
     return made;
+  }
+
+  async dismiss(tab: Tab, label: string): Promise<void> {
+    this.note(`${tab.name} dismisses ${label}`);
+    this.commands.find((one) => one.label === label)!.dismissals.push(tab);
+    await this.loop.run(() => void tab.dismiss(label));
   }
 
   setOnline(isOnline: boolean): void {
@@ -124,6 +145,7 @@ export class World {
   }
 
   readonly #onUpdate = (tab: Tab, emissions: readonly Emission[]): void => {
+    this.refusals.checkTab(tab);
     if (this.mode === 'sound') return this.#checkers.get(tab)!.check(emissions);
     // Without one order of all commands, what remains of a true result is that no command shows twice.
     for (const { view, value, isLoading } of emissions) {

@@ -16,7 +16,7 @@ import { sequenceId } from '../../../features/sessions/caller.js';
 import type { CommandOutcome } from '../../protocol/commands.js';
 import type { Refusal } from '../../../features/sessions/outcomes.js';
 import { readWire } from '../../protocol/wire-values.js';
-import type { WaitingCommand } from '../client-types.js';
+import type { RefusedCommand, WaitingCommand } from '../client-types.js';
 import { RefusedCommands } from './refused-commands.js';
 
 /** A command as it is stored. */
@@ -37,6 +37,8 @@ export interface QueuedCommand {
   /** A log position that includes the command, once the server has accepted it. */
   acceptedAt?: Position | undefined;
   refusal?: Refusal | undefined;
+  /** Set if its tab has the option `keepRefused`. */
+  readonly isKept?: true;
 }
 
 export function idOfCommand({ client, sequence }: QueuedCommand): string {
@@ -50,6 +52,10 @@ export function describe(command: QueuedCommand, needsServer?: string): WaitingC
 
 export function rejectionOf({ name, refusal }: QueuedCommand): Rejection {
   return rejectionOfRefusal(name, refusal!);
+}
+
+export function describeRefused(command: QueuedCommand): RefusedCommand {
+  return { ...describe(command), error: rejectionOf(command) };
 }
 
 /** Where the outcome of a command goes. */
@@ -69,7 +75,7 @@ export class CommandQueue {
   readonly client = crypto.getRandomValues(new BigUint64Array(2)).reduce((id, part) => id + part.toString(36), '');
   /** The commands that were stored before this client began. */
   inherited = new WeakSet<QueuedCommand>();
-  readonly refused: RefusedCommands<QueuedCommand>;
+  readonly refused = new RefusedCommands<QueuedCommand>();
   #sequence = 0;
   #commands: QueuedCommand[] = [];
   /** The callers of this client's own commands. */
@@ -77,10 +83,10 @@ export class CommandQueue {
   /** The commands that another tab has removed from the storage, each with the time when this tab noticed. */
   readonly #removedAt = new WeakMap<QueuedCommand, number>();
   readonly #ended = new WeakSet<QueuedCommand>();
+  /** The commands that have an outcome in the storage, each with its stored refusal. */
+  readonly #decided = new WeakMap<QueuedCommand, Refusal | undefined>();
 
-  constructor(keepsRefused = false) {
-    this.refused = new RefusedCommands(keepsRefused, (one) => ({ ...describe(one), error: rejectionOf(one) }));
-  }
+  constructor(readonly keepsRefused = false) {}
 
   /** A new command is appended to this list. Any other change replaces it. */
   get all(): readonly QueuedCommand[] {
@@ -120,7 +126,8 @@ export class CommandQueue {
   add(made: Omit<QueuedCommand, 'client' | 'sequence'>, waiter: Waiter): QueuedCommand {
     if (this.#commands.length >= COMMANDS_MAX)
       throw new MemoirError('PendingFull', `${COMMANDS_MAX} commands are waiting for the server: await some first`);
-    const command = { ...made, client: this.client, sequence: this.nextSequence() };
+    const kept = this.keepsRefused && { isKept: true as const };
+    const command = { ...made, ...kept, client: this.client, sequence: this.nextSequence() };
     this.#commands.push(command);
     this.#waiters.set(command, waiter);
     return command;
@@ -135,19 +142,26 @@ export class CommandQueue {
     for (const command of removed) {
       this.#removedAt.set(command, performance.now());
       command.sentAt ??= command.at;
-      this.refused.drop(command);
     }
-    for (const command of stored.filter(({ refusal }) => refusal !== undefined)) {
-      this.#ended.add(command);
-      this.refused.add(command);
-    }
+    for (const command of stored) if (command.refusal !== undefined) this.#ended.add(command);
     // A removed command keeps its place. The server has run it, and so all commands before it.
     const answered = this.#commands.slice(0, this.#commands.findLastIndex((one) => this.#removedAt.has(one)) + 1);
     this.#commands = [...new Set([...answered, ...stored, ...this.#commands])];
     this.#dropEnded();
   }
 
-  answer(commands: readonly QueuedCommand[], outcomes: readonly CommandOutcome[]): void {
+  /** From now on, only the storage tells whether a command is listed as refused. */
+  noteDecided(command: QueuedCommand, refusal?: Refusal): void {
+    this.#decided.set(command, refusal ?? this.#decided.get(command));
+    this.refused.unstored.delete(command);
+  }
+
+  /** @param givenUp why commands were replaced by an invalid input */
+  answer(
+    commands: readonly QueuedCommand[],
+    outcomes: readonly CommandOutcome[],
+    givenUp: WeakMap<QueuedCommand, Refusal>,
+  ): void {
     for (const [i, command] of commands.entries()) {
       const outcome = outcomes[i]!;
       // The command's own tab has already confirmed the outcome, so the server has deleted it.
@@ -155,17 +169,11 @@ export class CommandQueue {
       if (outcome.status === 'accepted' || (isConfirmed && !this.isOwn(command))) {
         command.acceptedAt ??= outcome.position;
         if (this.#waiters.has(command) && 'value' in outcome) this.#waiters.get(command)!.value = outcome.value;
-      } else {
-        const isInputInvalid = outcome.path?.startsWith('input') === true;
-        this.#refuse(command, isInputInvalid ? { ...outcome, data: describe(command) } : outcome);
-      }
+      } else if (outcome.path?.startsWith('input') === true) {
+        const known = givenUp.get(command) ?? this.#decided.get(command);
+        this.#refuse(command, known ?? { ...outcome, data: describe(command) });
+      } else this.#refuse(command, outcome);
     }
-    this.#dropEnded();
-  }
-
-  /** Ends a command that the server can never read. */
-  giveUp(command: QueuedCommand, refusal: Refusal): void {
-    this.#refuse(command, refusal);
     this.#dropEnded();
   }
 
@@ -193,7 +201,10 @@ export class CommandQueue {
 
   #refuse(command: QueuedCommand, refusal: Refusal): void {
     command.refusal = refusal;
-    if (this.isOwn(command) || !this.#removedAt.has(command)) this.refused.add(command);
+    // If a command has left the storage, another tab has had the outcome that the server has forgotten.
+    const isStale = refusal.reason === 'CommandExpired' && this.#removedAt.has(command);
+    const isNew = !isStale && !this.#decided.has(command) && !this.hasEnded(command);
+    if (this.keepsRefused && isNew) this.refused.add(command, describeRefused(command));
     this.#end(command)?.reject(rejectionOf(command));
   }
 

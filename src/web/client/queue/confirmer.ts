@@ -3,8 +3,7 @@
 //
 // Invariants:
 // - A confirmation is sent only while all of this client's commands have outcomes: it would drop any other.
-// - None is sent while a refused command is kept. If the page ends before it has stored that refusal, the next page
-//   must get it from the server again.
+// - None is sent while a kept refusal is not stored. If the page ends, the next one must get it from the server again.
 // - It takes a sequence, but is not in the queue. If it is lost or refused, the next command confirms that sequence.
 // - Nothing waits for it, and its failure is not reported.
 
@@ -56,7 +55,7 @@ export class Confirmer {
   confirm(): void {
     const queue = this.#queue;
     if (!this.#hasUnconfirmed || queue.unanswered.some((command) => queue.isOwn(command))) return;
-    if (queue.refused.list.length > 0) return;
+    if (queue.refused.unstored.size > 0) return;
     this.#hasUnconfirmed = false;
     this.#send(queue.nextSequence()).catch(() => (this.#hasUnconfirmed = true));
   }

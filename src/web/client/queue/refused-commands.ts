@@ -1,41 +1,30 @@
 import type { RefusedCommand } from '../client-types.js';
 
-/** The refused commands that the user has yet to dismiss. It stays empty without the option `keepRefused`. */
-export class RefusedCommands<C extends object> {
-  readonly #kept = new Map<C, RefusedCommand>();
-  readonly #dropped = new WeakSet<C>();
-  #list: readonly RefusedCommand[] | undefined;
+/** What `status.refused` lists: the refusals in the storage, and then those that it has not taken yet. */
+export class RefusedCommands<C> {
+  /** The ids that this tab knows to be dismissed. */
+  readonly dismissed = new Set<string>();
+  readonly unstored = new Map<C, RefusedCommand>();
+  list: readonly RefusedCommand[] = Object.freeze([]);
+  #stored: readonly RefusedCommand[] = [];
 
-  constructor(
-    readonly isKeeping: boolean,
-    readonly describe: (command: C) => RefusedCommand,
-  ) {}
-
-  get list(): readonly RefusedCommand[] {
-    return (this.#list ??= Object.freeze([...this.#kept.values()]));
-  }
-
-  has(command: C): boolean {
-    return this.#kept.has(command);
-  }
-
-  wasDropped(command: C): boolean {
-    return this.#dropped.has(command);
-  }
-
-  add(command: C): void {
-    if (!this.isKeeping || this.has(command) || this.wasDropped(command)) return;
-    this.#kept.set(command, this.describe(command));
-    this.#list = undefined;
-  }
-
-  drop(command: C): void {
-    if (!this.#kept.delete(command)) return;
-    this.#dropped.add(command);
-    this.#list = undefined;
+  add(command: C, described: RefusedCommand): void {
+    if (!this.dismissed.has(described.id)) this.unstored.set(command, described);
+    this.receive(this.#stored);
   }
 
   dismiss(id: string): void {
-    for (const [command, kept] of this.#kept) if (kept.id === id) this.drop(command);
+    this.dismissed.add(id);
+    for (const [command, one] of this.unstored) if (one.id === id) this.unstored.delete(command);
+    this.receive(this.#stored);
+  }
+
+  /** An entry keeps its identity, and so does a list that has not changed. */
+  receive(stored: readonly RefusedCommand[]): void {
+    this.#stored = stored;
+    const listed = new Map(this.list.map((one) => [one.id, one]));
+    const due = [...stored, ...this.unstored.values()].filter(({ id }) => !this.dismissed.has(id));
+    const list = due.map((one) => listed.get(one.id) ?? one);
+    if (list.length !== listed.size || list.some(({ id }) => !listed.has(id))) this.list = Object.freeze(list);
   }
 }

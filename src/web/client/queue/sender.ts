@@ -2,10 +2,11 @@
 //
 // Invariants:
 // - Before a command is sent, it is stored with its place in the queue, and marked as sent.
-// - A command is given up only if the server cannot read it, and no reload of the page would change that.
+// - A command is given up only if the server cannot read it, and no reload of the page would change that. An
+//   invalid input is then sent under its sequence. So the server refuses it for all tabs, or tells that it has run.
 
 import { parseJson, type Position } from '../../../core/facade.js';
-import type { CommandsRequest, CommandsResponse } from '../../protocol/commands.js';
+import { CONFIRM, type CommandsRequest, type CommandsResponse } from '../../protocol/commands.js';
 import type { Refusal } from '../../../features/sessions/outcomes.js';
 import { readWire } from '../../protocol/wire-values.js';
 import type { ClientCommands } from './client-commands.js';
@@ -20,6 +21,9 @@ const REQUEST_COMMANDS_MAX = 256;
 
 /** How long another open tab has to send its commands itself, in ms. */
 const HEAD_START_MS = 1000;
+
+/** Replaces a command that is given up. Every server knows this name, and refuses this input. */
+const GIVEN_UP = { name: CONFIRM, version: 1, input: 'a command that was given up' };
 
 export interface SenderParts {
   readonly queue: CommandQueue;
@@ -37,6 +41,7 @@ export interface SenderParts {
 export class Sender {
   readonly loop: RetryLoop;
   readonly #parts: SenderParts;
+  readonly #givenUp = new WeakMap<QueuedCommand, Refusal>();
   #requestCommandsMax = REQUEST_COMMANDS_MAX;
   #timer: ReturnType<typeof setTimeout> | undefined;
 
@@ -85,8 +90,10 @@ export class Sender {
     try {
       const before = this.#parts.position();
       const { outcomes } = await this.#post(commands, signal);
+      // Another tab may have got a refusal first, and the user may have dismissed it there.
+      if (queue.keepsRefused && outcomes.some(({ status }) => status === 'rejected')) await storage?.syncQueue();
       signal.throwIfAborted();
-      queue.answer(commands, outcomes);
+      queue.answer(commands, outcomes, this.#givenUp);
       if (queue.isOwn(commands[0]!)) confirmer.noteAnswer(outcomes);
       this.#requestCommandsMax = Math.min(REQUEST_COMMANDS_MAX, this.#requestCommandsMax + 1);
       const { position, repeated } = outcomes.at(-1)!;
@@ -119,31 +126,33 @@ export class Sender {
   }
 
   async #post(commands: readonly QueuedCommand[], signal: AbortSignal): Promise<CommandsResponse> {
-    const { queue, post } = this.#parts;
+    const { queue, post, storage } = this.#parts;
     const first = commands[0]!;
     // Another open tab may run a newer release, so this tab's input digests do not apply to its commands.
     const isComparable = queue.isOwn(first) || queue.inherited.has(first);
     const digestOf = (name: string): string =>
       (isComparable ? this.#parts.commands.digestOf(name) : undefined) ?? 'unknown';
-    const definitions = Object.fromEntries(
-      [...new Set(commands.map(({ name }) => name))].map((name) => [name, digestOf(name)]),
-    );
+    const names = new Set(commands.filter((one) => !this.#givenUp.has(one)).map(({ name }) => name));
+    const definitions = Object.fromEntries([...names].map((name) => [name, digestOf(name)]));
     const send = async (confirmed: number): Promise<CommandsResponse> => {
       const request: CommandsRequest = {
         client: first.client,
         confirmed,
         definitions,
-        commands: commands.map(({ sequence, name, version, input, sentAt }) => {
-          return { sequence, name, version, input, age: Math.max(0, Date.now() - sentAt!) };
+        commands: commands.map((command) => {
+          const { name, version, input } = this.#givenUp.has(command) ? GIVEN_UP : command;
+          return { sequence: command.sequence, name, version, input, age: Math.max(0, Date.now() - command.sentAt!) };
         }),
       };
       return readWire(parseJson(await (await post('commands', request, signal)).text())) as CommandsResponse;
     };
     try {
-      return await send(queue.isOwn(first) ? first.sequence - 1 : 0);
+      // The server must keep a refusal until the storage has it.
+      const mayConfirm = queue.isOwn(first) && (storage === undefined || queue.refused.unstored.size === 0);
+      return await send(mayConfirm ? first.sequence - 1 : 0);
     } catch (error) {
       if (!(error instanceof ServerError) || error.problem.reason !== 'OutOfOrder') throw error;
-      // The server has forgotten the earlier commands, or one of them was given up or is for another store.
+      // The server has forgotten the earlier commands, or one of them has never reached it.
       return send(first.sequence - 1);
     }
   }
@@ -153,11 +162,11 @@ export class Sender {
    * may succeed later, as after a login or a reload.
    */
   #avoid({ problem, message }: ServerError, commands: readonly QueuedCommand[]): boolean {
-    const { queue } = this.#parts;
     const { code, reason, path = '' } = problem;
+    if (commands.length === 1 && this.#givenUp.has(commands[0]!)) return false;
     const halve = (refusal: Refusal): true => {
       this.#requestCommandsMax = Math.ceil(commands.length / 2);
-      if (commands.length === 1) queue.giveUp(commands[0]!, refusal);
+      if (commands.length === 1) this.#givenUp.set(commands[0]!, refusal);
       return true;
     };
     if (isUnreadable(problem)) return halve({ code, message });

@@ -7,10 +7,11 @@
 //   writes a record that has been removed.
 // - An accepted command stays until the stored rows include it, so that a page without a network still shows it.
 // - A refused command stays until its tab has the outcome, or has closed. In that case, the tab that removes it
-//   reports it. With `keepRefused`, it stays until a tab has dismissed it.
+//   reports it. A tab with `keepRefused` keeps a copy instead, and tabs without it leave its commands to it.
 
 import { answerTo, groupBy, keysBetween, type IndexedDb, type ObjectStore } from '../../../core/facade.js';
-import type { CommandQueue, QueuedCommand } from '../queue/command-queue.js';
+import { describeRefused, idOfCommand, type CommandQueue, type QueuedCommand } from '../queue/command-queue.js';
+import { keepRefusals, markAsDismissed } from './kept-refusals.js';
 import type { StoredCommand, StoredContent } from './stored-content.js';
 
 /** What a tab knows when it brings the stored commands up to date. */
@@ -54,7 +55,7 @@ export class SharedQueue {
     this.#queue = queue;
   }
 
-  /** True if there are commands of other tabs, besides refused ones that are kept. */
+  /** True if there are commands of other tabs, besides those that wait for a tab with `keepRefused`. */
   get hasOthers(): boolean {
     return this.#passing.some((command) => !this.#queue.isOwn(command));
   }
@@ -64,9 +65,13 @@ export class SharedQueue {
     return this.#passing.some((command) => this.#queue.hasEnded(command));
   }
 
-  /** The commands that will leave the storage without the user. */
+  /** The commands that this tab can remove. */
   get #passing(): readonly QueuedCommand[] {
-    return [...this.#known.values()].filter((command) => !this.#queue.refused.has(command));
+    return [...this.#known.values()].filter((command) => !this.#isLeftToOthers(command));
+  }
+
+  #isLeftToOthers({ isKept, refusal }: QueuedCommand): boolean {
+    return isKept === true && refusal !== undefined && !this.#queue.keepsRefused;
   }
 
   get hasUnwritten(): boolean {
@@ -135,6 +140,7 @@ export class SharedQueue {
   /** Tells the queue that no command is stored any more. The commands of other tabs end. */
   receiveNone(): void {
     this.#receive([], new Map(this.#known));
+    this.#queue.refused.receive([]);
     this.#queue.settle((command) => !this.#queue.isOwn(command));
   }
 
@@ -145,30 +151,43 @@ export class SharedQueue {
     this.#end = undefined;
     await this.#added;
     const unwritten = [...this.#unwritten].filter((command) => known.has(keyOf(command)));
-    const { kept, ...changes } = await this.#database.transact(
+    const { keepsRefused, refused } = this.#queue;
+    const unstored = [...refused.unstored.keys()];
+    const { kept, refusals, ...changes } = await this.#database.transact(
       'readwrite',
-      async ({ commands }) => {
+      async ({ commands, state }) => {
         for (const command of unwritten) commands.put({ ...command, order: Infinity }, keyOf(command));
-        const records = await answerTo(commands.getAll());
-        return this.#update(commands, inOrder(records, this.#queue.client), facts);
+        const stored = await answerTo(commands.getAll());
+        const { records, ...update } = this.#update(commands, inOrder(stored, this.#queue.client), facts);
+        const copies = keepsRefused
+          ? await keepRefusals(state, [...unstored, ...records])
+          : { kept: [], dismissed: [] };
+        // Repeat the dismissals whose first write has failed.
+        for (const id of copies.kept.map(idOfCommand)) if (refused.dismissed.has(id)) markAsDismissed(state, id);
+        return { ...update, refusals: copies, hasWritten: update.hasWritten || unstored.length > 0 };
       },
-      ['commands'],
+      keepsRefused ? ['commands', 'state'] : ['commands'],
     );
     for (const command of unwritten) this.#unwritten.delete(command);
     this.#end = { order: kept.at(-1)?.order ?? 0, keys: new Map(kept.map((one) => [one.client, keyOf(one)])) };
     this.#receive(kept, known);
+    for (const command of unstored) this.#queue.noteDecided(command);
+    for (const id of refusals.dismissed) refused.dismissed.add(id);
+    refused.receive(refusals.kept.map(describeRefused));
     return changes;
   }
 
-  #update(store: ObjectStore<StoredCommand>, records: readonly StoredCommand[], facts: QueueFacts) {
+  #update(store: ObjectStore<StoredCommand>, found: readonly StoredCommand[], facts: QueueFacts) {
+    const records: StoredCommand[] = [];
     const kept: StoredCommand[] = [];
     const refused: StoredCommand[] = [];
     let hasWritten = false;
-    for (const stored of records) {
+    for (const stored of found) {
       const key = keyOf(stored);
       const own = this.#known.get(key);
       const record = numbered(own === undefined ? stored : withFactsOf(own, stored), kept.at(-1)?.order ?? 0);
       const fate = this.#fateOf(record, own, facts);
+      records.push(record);
       if (fate === 'report') refused.push(record);
       if (fate !== 'keep') store.delete(key);
       else {
@@ -178,7 +197,7 @@ export class SharedQueue {
       }
       hasWritten = true;
     }
-    return { kept, refused, hasWritten };
+    return { records, kept, refused, hasWritten };
   }
 
   /** @param own this tab's copy of the record */
@@ -187,9 +206,10 @@ export class SharedQueue {
     const hasEnded = own !== undefined && queue.hasEnded(own);
     if (record.refusal === undefined)
       return hasEnded && record.acceptedAt && facts.isInStoredRows(record) ? 'remove' : 'keep';
-    if (queue.refused.isKeeping) return own !== undefined && queue.refused.wasDropped(own) ? 'remove' : 'keep';
+    if (this.#isLeftToOthers(record)) return 'keep';
     if (queue.isOwn(record)) return hasEnded ? 'remove' : 'keep';
-    return facts.isOpenTab(record.client) ? 'keep' : 'report';
+    if (facts.isOpenTab(record.client)) return 'keep';
+    return queue.keepsRefused ? 'remove' : 'report';
   }
 
   /** @param expected the commands that were stored before the records were read */
@@ -201,6 +221,7 @@ export class SharedQueue {
       const command = this.#known.get(key) ?? queued.get(key) ?? record;
       this.#known.set(key, command);
       expected.delete(key);
+      if ((record.acceptedAt ?? record.refusal) !== undefined) this.#queue.noteDecided(command, record.refusal);
       const { input, sentAt, sentAfter, acceptedAt, refusal } = withFactsOf(record, command);
       const sent = { input, sentAt, sentAfter };
       return Object.assign(command, sent, this.#queue.isOwn(command) ? {} : { acceptedAt, refusal });

@@ -10,6 +10,7 @@ import { answerTo, IndexedDb, MemoirError, messageOf, settlesWithin } from '../.
 import { rejectionOf, type CommandQueue, type QueuedCommand } from '../queue/command-queue.js';
 import { idOfRow, type ServerRows } from '../local/local-store.js';
 import { clearDatabase, deleteDatabase, deleteDatabases } from './delete-databases.js';
+import { markAsDismissed } from './kept-refusals.js';
 import { RepeatedJob } from './repeated-job.js';
 import { includes } from '../local/server-state.js';
 import { SharedQueue } from './shared-queue.js';
@@ -41,7 +42,7 @@ export interface StorageParts {
 
 const WAIT_MS = 2000;
 
-/** How often to reread the storage while it has other tabs' commands, in ms. A tab can close without notice. */
+/** How often to reread the storage while other tabs can change what it shows, in ms. They close without notice. */
 const POLL_MS = 5000;
 
 export class ClientStorage {
@@ -90,6 +91,14 @@ export class ClientStorage {
       this.#writeAdded();
       void this.#waitFor(this.#queueJob.run());
     });
+  }
+
+  /** Writes a dismissal immediately, after the commands that were made before it. The sync repeats a failed write. */
+  dismiss(id: string): Promise<void> {
+    this.#writeAdded();
+    this.#database?.transact('readwrite', ({ state }) => markAsDismissed(state, id)).catch(() => undefined);
+    this.#announce();
+    return this.syncQueue();
   }
 
   /** Syncs the queue with the stored commands. Resolves after a sync that started after this call. */
@@ -229,7 +238,8 @@ export class ClientStorage {
     // The commands of other tabs are gone with the database.
     if (!this.#database!.isOpen) shared.receiveNone();
     clearTimeout(this.#pollTimer);
-    if (shared.hasOthers) this.#pollTimer = setTimeout(() => void this.syncQueue(), POLL_MS);
+    const isShared = shared.hasOthers || this.#parts.queue.refused.list.length > 0;
+    if (isShared && !this.#isClosed) this.#pollTimer = setTimeout(() => void this.syncQueue(), POLL_MS);
     this.#parts.onCommands();
   }
 

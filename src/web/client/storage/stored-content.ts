@@ -4,7 +4,7 @@ import type { QueuedCommand } from '../queue/command-queue.js';
 
 /** The object stores of a client's database, with the type of their values. */
 export interface StoredContent {
-  /** Has one value, with the key `STATE`. */
+  /** Has one such value, with the key `STATE`. The other keys belong to `keepRefusals`. */
   readonly state: StoredState;
   /** By `idOfRow`. */
   readonly rows: ServerRow;

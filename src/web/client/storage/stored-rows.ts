@@ -131,7 +131,8 @@ export class StoredRows {
 
   async clear(): Promise<void> {
     clearTimeout(this.#timer);
-    await this.#database.transact('readwrite', ({ state, rows }) => [state.clear(), rows.clear()], ['state', 'rows']);
+    const work = ({ state, rows }: ObjectStores<StoredContent>) => [state.delete(STATE), rows.clear()];
+    await this.#database.transact('readwrite', work, ['state', 'rows']);
     this.stored = undefined;
   }
 

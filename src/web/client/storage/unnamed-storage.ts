@@ -8,7 +8,8 @@ import { answerTo, IndexedDb, type ObjectStores, type Warn } from '../../../core
 import { heldLocks } from '../browser/web-locks.js';
 import type { ConnectOptions } from '../client-types.js';
 import { idOfRow } from '../local/local-store.js';
-import { describe } from '../queue/command-queue.js';
+import { describe, describeRefused, idOfCommand } from '../queue/command-queue.js';
+import { keepRefusals, markAsDismissed } from './kept-refusals.js';
 import { inOrder, keyOf } from './shared-queue.js';
 import { databaseName, lockOfTab, NAMES, STATE, type StoredCommand, type StoredContent } from './stored-content.js';
 
@@ -49,25 +50,29 @@ export class UnnamedStorage {
     });
     await this.#transact(({ state, rows, commands }) => {
       for (const command of named) commands.delete(keyOf(command));
-      if (synced !== undefined) for (const part of [state, rows]) part.clear();
+      if (synced === undefined) return;
+      state.delete(STATE);
+      rows.clear();
     });
   }
 
-  /** Hands the unanswered commands that closed tabs have left to the program. Returns true if it has assigned them. */
+  /** Hands the commands that closed tabs have left to the program. Returns true if it has assigned them. */
   async handOver(): Promise<boolean> {
-    const all = await this.#transact(({ commands }) => answerTo(commands.getAll()));
+    const all = await this.#transact(readUnassigned);
     if (all === undefined) return false;
     const locks = await heldLocks();
-    const left = inOrder(all, '').filter((one) => isUnassigned(one) && !locks.has(lockOfTab(this.#name, one.client)));
+    const left = all.filter((one) => !locks.has(lockOfTab(this.#name, one.client)));
     if (left.length === 0) return false;
     if (this.#decide === undefined) this.#warn('CommandsHeld', { path: 'onUnassigned' }, () => heldMessage(left));
-    const decision = await this.#decide?.(left.map((command) => describe(command)));
+    const decision = await this.#decide?.(left.map((one) => (one.refusal ? describeRefused(one) : describe(one))));
     if (decision !== 'send' && decision !== 'discard') return false;
     const keys = new Set(left.map(keyOf));
-    await this.#transact(async ({ commands }) => {
+    await this.#transact(async (stores) => {
+      const { commands, state } = stores;
       // Read them again: a tab of another store may have decided first.
-      for (const command of await answerTo(commands.getAll())) {
-        if (!keys.has(keyOf(command)) || !isUnassigned(command)) continue;
+      for (const command of await readUnassigned(stores)) {
+        if (!keys.has(keyOf(command))) continue;
+        if (command.refusal !== undefined) markAsDismissed(state, idOfCommand(command));
         if (decision === 'send') commands.put({ ...command, madeIn: { store: this.#store } }, keyOf(command));
         else commands.delete(keyOf(command));
       }
@@ -83,8 +88,12 @@ export class UnnamedStorage {
   }
 }
 
-function isUnassigned({ madeIn, acceptedAt, refusal }: StoredCommand): boolean {
-  return (madeIn?.store ?? acceptedAt ?? refusal) === undefined;
+/** The kept refusals, and then the unanswered commands. */
+async function readUnassigned(stores: ObjectStores<StoredContent>): Promise<readonly StoredCommand[]> {
+  const records = inOrder(await answerTo(stores.commands.getAll()), '');
+  const toKeep = records.map((one) => (one.isKept ? one : { ...one, refusal: undefined }));
+  const { kept } = await keepRefusals(stores.state, toKeep);
+  return [...kept, ...records.filter(({ acceptedAt, refusal }) => (acceptedAt ?? refusal) === undefined)];
 }
 
 function heldMessage(commands: readonly StoredCommand[]): string {

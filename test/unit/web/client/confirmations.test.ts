@@ -48,7 +48,7 @@ it('a client leaves a refusal on the server while it keeps the command', async (
   await vi.advanceTimersByTimeAsync(2 * IDLE_MS);
   expect(client.status.refused).toMatchObject([{ name: 'vote', input: 'missing', error: { code: 'RowNotFound' } }]);
   expect(store.now()['memoir.outcomes'].size).toBe(1);
-  client.dismiss(client.status.refused[0]!.id);
+  await client.dismiss(client.status.refused[0]!.id);
   expect(client.status.refused).toEqual([]);
   await client.close();
   await expect.poll(() => store.now()['memoir.outcomes'].size).toBe(0);
@@ -119,4 +119,17 @@ it('a state machine confirms by an entry that nodes of every release can apply',
   await client.close();
   await expect.poll(() => fsm.store.now()['memoir.outcomes'].size).toBe(0);
   expect(names).toEqual(['vote', 'memoir.older-events']);
+});
+
+it('a state machine refuses a command that was given up, and runs those around it', async () => {
+  const fsm = createFsm({ tables: { ...deskTables, ...sessionTables() }, commands: deskCommands });
+  const propose = (data: Uint8Array) => fsm.apply({ index: fsm.appliedIndex + 1, term: 1, data });
+  const user = { id: 'ada' };
+  const limits = { bodyBytes: 2000 };
+  const handler = serve(fsm, { commands: deskCommands, propose, authenticate: () => ({ user }), limits });
+  onTestFinished(() => handler.close());
+  const fetch = (url: string, init: RequestInit) => handler(new Request(url, init));
+  using client = connect({ url: 'http://desk.test', tables: deskTables, commands: deskCommands, user, fetch });
+  const outcomes = await Promise.allSettled(['a', 'x'.repeat(5000), 'b'].map((id) => client.run('vote', id)));
+  expect(outcomes).toMatchObject(['RowNotFound', 'BatchTooLarge', 'RowNotFound'].map((code) => ({ reason: { code } })));
 });

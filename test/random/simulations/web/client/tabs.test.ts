@@ -25,6 +25,14 @@ describe('several tabs on one storage', { timeout: 240_000 + SEEDS * 5000 }, () 
   it('go online and send their own commands once while the storage does not answer', async () => {
     expect(await simulateSeeds('stalling')).toBeGreaterThan(5);
   });
+
+  it.each(['sound', 'stalling'] as const)('keep each refusal until it is dismissed (%s)', async (mode) => {
+    let dismissals = 0;
+    // A single run may have no dismissal.
+    for (let seed = randomSeed; seed < randomSeed + SEEDS || (dismissals === 0 && seed < randomSeed + 20); seed++)
+      dismissals += (await simulateTabs(mode, seed, true)).commands.flatMap((one) => one.dismissals).length;
+    expect(dismissals).toBeGreaterThan(0);
+  });
 });
 
 /** An offline browser whose one tab has stored the commands `first` and `second`, and has closed. */
