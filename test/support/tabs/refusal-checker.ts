@@ -2,9 +2,20 @@
  * The promise of `keepRefused`: a refused command is listed until the user dismisses it, and never again. A command
  * that has run is never listed.
  */
+import type { Browser } from './browser/page.js';
 import type { MadeCommand } from './made-command.js';
+import type { Server } from './server.js';
 import type { Tab } from './tab.js';
-import type { World } from './world.js';
+
+interface World {
+  readonly mode: string;
+  readonly server: Server;
+  readonly browser: Browser;
+  readonly commands: readonly MadeCommand[];
+  readonly runningTabs: readonly Tab[];
+  readonly disconnected: ReadonlySet<Tab>;
+  fail(message: string): void;
+}
 
 export class RefusalChecker {
   readonly #world: World;

@@ -37,7 +37,7 @@ export class World {
   /** The tabs whose connection to the database the browser has closed. */
   readonly disconnected = new Set<Tab>();
   readonly log: string[] = [];
-  readonly refusals = new RefusalChecker(this);
+  readonly refusals: RefusalChecker = new RefusalChecker(this);
   readonly #checkers = new Map<Tab, ResultChecker>();
 
   constructor(

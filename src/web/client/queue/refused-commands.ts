@@ -23,8 +23,8 @@ export class RefusedCommands<C> {
   receive(stored: readonly RefusedCommand[]): void {
     this.#stored = stored;
     const listed = new Map(this.list.map((one) => [one.id, one]));
-    const due = [...stored, ...this.unstored.values()].filter(({ id }) => !this.dismissed.has(id));
-    const list = due.map((one) => listed.get(one.id) ?? one);
+    const all = new Map([...stored, ...this.unstored.values()].map((one) => [one.id, one]));
+    const list = [...all.values()].filter(({ id }) => !this.dismissed.has(id)).map((one) => listed.get(one.id) ?? one);
     if (list.length !== listed.size || list.some(({ id }) => !listed.has(id))) this.list = Object.freeze(list);
   }
 }

@@ -239,7 +239,7 @@ export class ClientStorage {
     if (!this.#database!.isOpen) shared.receiveNone();
     clearTimeout(this.#pollTimer);
     const isShared = shared.hasOthers || this.#parts.queue.refused.list.length > 0;
-    if (isShared && !this.#isClosed) this.#pollTimer = setTimeout(() => void this.syncQueue(), POLL_MS);
+    if (isShared) this.#pollTimer = setTimeout(() => void this.syncQueue(), POLL_MS);
     this.#parts.onCommands();
   }
 
