@@ -63,7 +63,8 @@ export interface ConnectOptions<S extends Tables, C, U extends User = User> {
    * Keeps each command that the server refuses in `status.refused` until `dismiss` is called, so that the user's input
    * is not lost. With `storage`, it survives a reload, and does not go to `onError`. Default: false.
    *
-   * If its error has the code `OutcomeUnknown`, the server no longer knows whether the command has run.
+   * If its error has the code `OutcomeUnknown`, the server no longer knows whether the command has run. A refused
+   * undo or redo is listed too, with the name `memoir.undo` or `memoir.redo`.
    */
   readonly keepRefused?: boolean;
   /** How long rows stay synced after the last subscriber of their query has left, in ms. Default: 5,000. */

@@ -156,6 +156,11 @@ export class CommandQueue {
     this.refused.unstored.delete(command);
   }
 
+  /** True if the storage has had a refusal of the command. It must not run, even if the server has forgotten that. */
+  wasRefused(command: QueuedCommand): boolean {
+    return this.#decided.get(command) !== undefined || this.refused.dismissed.has(idOfCommand(command));
+  }
+
   /** @param givenUp why commands were replaced by an invalid input */
   answer(
     commands: readonly QueuedCommand[],

@@ -4,6 +4,7 @@
 // - Before a command is sent, it is stored with its place in the queue, and marked as sent.
 // - A command is given up only if the server cannot read it, and no reload of the page would change that. An
 //   invalid input is then sent under its sequence. So the server refuses it for all tabs, or tells that it has run.
+// - So is a command whose refusal another tab has stored. Otherwise it could run after a restore of the server.
 
 import { parseJson, type Position } from '../../../core/facade.js';
 import { CONFIRM, type CommandsRequest, type CommandsResponse } from '../../protocol/commands.js';
@@ -125,6 +126,10 @@ export class Sender {
     command.sentAfter = this.#parts.position();
   }
 
+  #isReplaced(command: QueuedCommand): boolean {
+    return this.#givenUp.has(command) || this.#parts.queue.wasRefused(command);
+  }
+
   async #post(commands: readonly QueuedCommand[], signal: AbortSignal): Promise<CommandsResponse> {
     const { queue, post, storage } = this.#parts;
     const first = commands[0]!;
@@ -132,7 +137,7 @@ export class Sender {
     const isComparable = queue.isOwn(first) || queue.inherited.has(first);
     const digestOf = (name: string): string =>
       (isComparable ? this.#parts.commands.digestOf(name) : undefined) ?? 'unknown';
-    const names = new Set(commands.filter((one) => !this.#givenUp.has(one)).map(({ name }) => name));
+    const names = new Set(commands.filter((one) => !this.#isReplaced(one)).map(({ name }) => name));
     const definitions = Object.fromEntries([...names].map((name) => [name, digestOf(name)]));
     const send = async (confirmed: number): Promise<CommandsResponse> => {
       const request: CommandsRequest = {
@@ -140,7 +145,7 @@ export class Sender {
         confirmed,
         definitions,
         commands: commands.map((command) => {
-          const { name, version, input } = this.#givenUp.has(command) ? GIVEN_UP : command;
+          const { name, version, input } = this.#isReplaced(command) ? GIVEN_UP : command;
           return { sequence: command.sequence, name, version, input, age: Math.max(0, Date.now() - command.sentAt!) };
         }),
       };
@@ -163,7 +168,7 @@ export class Sender {
    */
   #avoid({ problem, message }: ServerError, commands: readonly QueuedCommand[]): boolean {
     const { code, reason, path = '' } = problem;
-    if (commands.length === 1 && this.#givenUp.has(commands[0]!)) return false;
+    if (commands.length === 1 && this.#isReplaced(commands[0]!)) return false;
     const halve = (refusal: Refusal): true => {
       this.#requestCommandsMax = Math.ceil(commands.length / 2);
       if (commands.length === 1) this.#givenUp.set(commands[0]!, refusal);

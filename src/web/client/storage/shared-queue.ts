@@ -172,6 +172,9 @@ export class SharedQueue {
     this.#end = { order: kept.at(-1)?.order ?? 0, keys: new Map(kept.map((one) => [one.client, keyOf(one)])) };
     this.#receive(kept, known);
     for (const command of unstored) this.#queue.noteDecided(command);
+    const copied = new Map(refusals.kept.map((copy) => [keyOf(copy), copy.refusal]));
+    for (const command of copied.size === 0 ? [] : this.#queue.all)
+      if (copied.has(keyOf(command))) this.#queue.noteDecided(command, copied.get(keyOf(command)));
     for (const id of refusals.dismissed) refused.dismissed.add(id);
     refused.receive(refusals.kept.map(describeRefused));
     return changes;

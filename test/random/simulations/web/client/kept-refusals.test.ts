@@ -82,6 +82,23 @@ describe('a kept refusal', () => {
     expect([outcomes.get('no'), listed, (await open()).refused]).toEqual(['Forbidden', [], []]);
   });
 
+  it.each(['kept', 'dismissed'])('does not run on a server that has lost its outcome, if it was %s', async (fate) => {
+    const { world, writer, open, wake, dismiss } = await withRefusal();
+    world.browser.locks.releaseAll(writer.page.realm);
+    const sender = await open();
+    if (fate === 'dismissed') await dismiss(sender, 'no');
+    // Such a server, as after a restore, would run any input that it gets.
+    const bodies: string[] = [];
+    const answer = world.server.answer.bind(world.server);
+    world.server.answer = async (request) => {
+      bodies.push(await request.clone().text());
+      return answer(request);
+    };
+    await wake();
+    expect(bodies.filter((body) => body.includes('"sequence":1'))).not.toEqual([]);
+    expect(bodies.filter((body) => body.includes('"no"'))).toEqual([]);
+  });
+
   it('outlasts tabs without the option, and is not among the commands that memoir 0.12 removes', async () => {
     const { world, writer, open } = await withRefusal();
     writer.page.kill();
