@@ -2,14 +2,14 @@ import { renameSync } from 'node:fs';
 import { join } from 'node:path';
 
 import * as t from 'io-ts';
-import { openStore, table } from 'memoir';
+import { forgetStream, openStore, table } from 'memoir';
 import { count, groupBy } from 'memoir/folds';
 import { fileLog } from 'memoir/log/file';
 import { expect, it, vi } from 'vitest';
 
 import { testFolder } from '../../test/support/folders/temporary-folders.js';
 import { memoir, memoirIn } from './support/memoir.js';
-import { openTasks, tables, writeTasks } from './support/task-store.js';
+import { events, modulePath, openTasks, projections, tables, writeTasks } from './support/task-store.js';
 
 /** Starts the command, and asks it as its page does. */
 async function studio(dir: string, ...options: readonly string[]) {
@@ -110,6 +110,32 @@ it('memoir studio answers SQL at any moment', async () => {
   expect(await ask(open)).toMatchObject({ offset: 3, rows: [[['open', 1]]] });
   expect((await ask('delete from tasks')).problem).toContain('line 1, column 1: DELETE is not supported');
   await stop();
+});
+
+it.each([[[]], [['--definitions', modulePath]]])('memoir studio %j shows streams that are state', async (options) => {
+  const dir = testFolder();
+  const log = fileLog({ dir });
+  await using store = await openStore({ tables, events, projections, streamsAsState: ['cart-'], log });
+  for (const task of ['a', 'b', 'c'])
+    await store.transact((tx) => {
+      for (const stream of ['cart-1', 'cart-2', 'cart-3', 'plain']) tx.emit('Shipped', { task }, { stream });
+    });
+  await store.transact((tx) => tx.stream('cart-2').truncate(3));
+  await store.saveSnapshot();
+  await store.transact((tx) => forgetStream(tx, 'cart-3'));
+  const { get, stop } = await studio(dir, ...options);
+  const tasksIn = async (stream: string) => (await get(`/events?stream=${stream}`)).match(/(?<="task",")\w/g)?.join('');
+  expect(await Promise.all(['cart-1', 'cart-2', 'plain'].map(tasksIn))).toEqual(['cba', 'c', 'cba']);
+  expect(JSON.parse(await get('/events?stream=cart-3'))).toEqual({ items: [] });
+  expect(JSON.parse(await get('/streams?at=3')).rows).toMatchObject([{ key: 'cart-1' }, {}, { key: 'plain' }]);
+  expect(JSON.parse(await get('/moment'))).toMatchObject({ hidden: [] });
+  expect(await stop()).toMatchObject({ code: 0 });
+  const commands = [['log'], ['info'], ['rows', 'tasks'], ['sql', 'select 1'], ['verify']] as const;
+  for (const [name, ...rest] of commands)
+    expect(
+      await memoir(name, dir, ...rest, ...(name === 'info' || name === 'verify' ? [] : options)),
+      name,
+    ).toMatchObject({ code: 0 });
 });
 
 it('memoir studio says what is wrong with a folder', async () => {

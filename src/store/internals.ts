@@ -61,6 +61,8 @@ export interface PastReads {
   workAt<A>(point: number | Date | Position, work: PastWork<A>, options: PastWorkOptions): Steps<A>;
   /** By table: the offset before which its states are recomputed. */
   boundaries(): ReadonlyMap<string, number>;
+  /** What a read-only store hides, since its definitions are older than the log. Another copy's store may lack it. */
+  newerNames?(): readonly string[];
   converter(signal?: Abort): BatchConverter;
   batches(from: number, to: number): Promise<readonly AnyBatch[]>;
   /** Work for `workAt`. */

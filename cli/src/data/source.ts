@@ -12,6 +12,7 @@ import {
   offsetAtTime,
   runSteps,
   settled,
+  systemTable,
   watchedDefinitions,
   workOnPast,
   type ReadRestrictions,
@@ -200,9 +201,14 @@ export class Source {
       this.#checkComplete(table, offset, incomplete);
     };
     const log = { ...(await this.#log(true)), checkTable, ...(batches !== undefined && { readsOnlyWindow: true }) };
-    const store = await this.#openStore(
-      batches === undefined ? withAllHistory(log, RECENT_BATCHES) : { log, keep: { batches } },
+    const kept = batches === undefined ? withAllHistory(log, RECENT_BATCHES) : { log, keep: { batches } };
+    const { tables, events = {} } = this.#definitions;
+    const lacksStreams = this.schema.tables.some(
+      (one) => systemTable(one)?.role.owner === 'streamsAsState' && !Object.hasOwn(tables, one.name),
     );
+    // The option adds the tables of streams. The log has the prefixes.
+    const streams = lacksStreams && Object.keys(events).length > 0 && { streamsAsState: [] };
+    const store = await this.#openStore({ ...kept, ...streams });
     newest = store;
     return store;
   }
@@ -351,7 +357,7 @@ export function deletedFailure(floor: number, first = floor): Failure {
 }
 
 type TableCheck = NonNullable<ReadRestrictions['checkTable']>;
-type ReadingOptions = Pick<FollowingOptions<Tables>, 'log' | 'keep' | 'retain'>;
+type ReadingOptions = Pick<FollowingOptions<Tables>, 'log' | 'keep' | 'retain' | 'streamsAsState'>;
 
 /** On a shared log, a store first loads all batches that it keeps in memory. Reads of the past do not need them. */
 function withAllHistory(log: ReadablePlan, batches: number): ReadingOptions {

@@ -64,6 +64,8 @@ export interface MomentInfo extends Bounds, Pick<Schema, 'schemaId'> {
   readonly offset: number;
   /** If a time was asked for: the number of batches in that millisecond. */
   readonly batchesAtTime?: number;
+  /** The tables, event types and fields that the log has, and the definitions lack. */
+  readonly hidden: readonly string[];
   /** Absent for the state before the oldest readable batch. */
   readonly batch?: BatchLine;
   /** The number of rows by table. For a state that is not in memory, only the requested table is counted. */

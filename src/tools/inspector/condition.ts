@@ -2,7 +2,7 @@ import { Buffer } from 'node:buffer';
 
 import { DEFINITION_OF, MemoirError, messageOf, type HasDefinitions, type Shape } from '../../core/facade.js';
 import { parseTimeZone, timeOf } from '../../store/facade.js';
-import { unknownField } from './field-paths.js';
+import { canBe, unknownField } from './field-paths.js';
 import type { RequestParameters } from './request-parameters.js';
 import { readAt, type Source } from './source.js';
 import { parseFilter, type RowTest } from './where.js';
@@ -31,10 +31,11 @@ export function conditionOf(text: string, zone?: string, row: Shape = { kind: 'p
   try {
     return parseFilter(text, {
       unknownField: (field) => unknownField(row, field),
+      canBe: (field, word) => canBe(row, field, word),
       timeOf: (time) => timeOf(time, zone),
     });
   } catch (error) {
-    if (/[=<>]/.test(text)) throw error;
+    if (/[=<>]|\bis\s+(not\s+)?(null|missing)\b/i.test(text)) throw error;
     throw new MemoirError('OptionInvalid', `${messageOf(error)}. To search for this text, put it in quotes`);
   }
 }

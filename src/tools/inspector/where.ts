@@ -60,6 +60,8 @@ export function parseWhere(text: string, options: WhereOptions = {}): RowTest {
 interface Vocabulary {
   /** Says why a condition cannot name a field; undefined if it can. */
   readonly unknownField: (field: string) => string | undefined;
+  /** Whether a field can be null, or missing. With this, the two words are not values unless they are in quotes. */
+  readonly canBe?: (field: string, word: 'null' | 'missing') => boolean;
   readonly timeOf: (text: string) => number;
 }
 
@@ -136,6 +138,7 @@ class Parser {
       const isNot = this.#take('not');
       const isNull = this.#take('null');
       if (!isNull && !this.#take('missing')) throw invalid(this.#text, 'expected "null" or "missing" after "is"');
+      this.#checkAbsence(field, isNull ? 'null' : 'missing', isNot ? 'is not' : 'is');
       const condition = onField(field, (path) => ({ kind: 'in', path, values: [isNull ? null : undefined] }));
       return isNot ? { kind: 'not', of: condition } : condition;
     }
@@ -145,11 +148,26 @@ class Parser {
     const { kind, text } = this.#next;
     if (kind !== 'word' && kind !== 'quoted') throw invalid(this.#text, `expected a value instead of ${text}`);
     this.#at++;
+    const word = kind === 'word' ? text.toLowerCase() : '';
+    if ((operator === '=' || operator === '!=') && (word === 'null' || word === 'missing'))
+      this.#checkAbsence(field, word, operator);
     const { kind: nextKind, text: next } = this.#next;
     if (nextKind === 'word' && !/^(and|or)$/i.test(next))
       throw invalid(this.#text, `${next} is not expected; put a value with spaces in quotes, or add "and" or "or"`);
     const given = { text, isNull: kind === 'word' && text === 'null', field, ...timesOf(text, this.#vocabulary) };
     return onField(field, (path) => comparison(path, operator, given));
+  }
+
+  /** Refuses a test for `null` or `missing`, unless it is written with `is` and can hold. */
+  #checkAbsence(field: string, word: 'null' | 'missing', operator: 'is' | 'is not' | '=' | '!='): void {
+    const { canBe } = this.#vocabulary;
+    const isTest = operator.startsWith('is');
+    if (canBe === undefined || (isTest && canBe(field, word))) return;
+    const right = ([word, 'null', 'missing'] as const).find((one) => canBe(field, one));
+    const test = `${field} ${operator === 'is' || operator === '=' ? 'is' : 'is not'} ${right}`;
+    const advice = right === undefined ? `${field} always has a value` : `write "${test}"`;
+    const problem = isTest ? `${field} is never ${word}` : `${word} is a value only in quotes`;
+    throw invalid(this.#text, `${problem}; ${advice}`);
   }
 
   #field(): string {

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 
 import { MemoirError, systemTable } from '../../../core/facade.js';
-import { internalsOf, SETUP, timeOf, type StoreStats } from '../../../store/facade.js';
+import { internalsOf, PAST, SETUP, timeOf, type StoreStats } from '../../../store/facade.js';
 import type { TableInfo } from '../answers.js';
 import { boundsOf, offsetAsked, type Answer } from '../inspected.js';
 import { RequestProblem } from '../request-parameters.js';
@@ -67,6 +67,7 @@ export const momentAnswer: Answer<'moment'> = async (inspected, parameters) => {
     schemaId: schemaId(tables),
     ...(offset >= oldestBatch(source) && { batch: batchLine(await batchAt(source, offset)) }),
     sizes,
+    hidden: internalsOf(source)[PAST]?.().newerNames?.() ?? [],
   };
 };
 

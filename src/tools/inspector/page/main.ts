@@ -3,6 +3,7 @@ import { ActivityView } from './screens/activity-view.js';
 import { BatchPanel } from './screens/batch-panel.js';
 import { ask, Newest } from './client.js';
 import { h } from './dom.js';
+import { draw } from './draw.js';
 import { showKeys, listenToKeys } from './keys.js';
 import { logView, streamView } from './screens/log-view.js';
 import { Navigation } from './navigation.js';
@@ -29,6 +30,7 @@ class Page implements Screen {
   since: number | undefined;
   readonly #navigation: Navigation;
   readonly #message = h('p', { className: 'message', role: 'alert', hidden: true });
+  readonly #outdated = h('p', { className: 'outdated', role: 'alert', hidden: true });
   readonly #bar: TimeBar;
   readonly #body = h('main');
   readonly #moments = new Newest((error) => this.fail(error));
@@ -52,7 +54,7 @@ class Page implements Screen {
       '?',
     );
     document.body.replaceChildren(
-      h('header', { className: 'top' }, title, this.#bar.element, help),
+      h('header', { className: 'top' }, title, this.#bar.element, help, this.#outdated),
       this.#navigation.element,
       this.#body,
       this.#message,
@@ -147,21 +149,33 @@ class Page implements Screen {
     const { view, name } = this.place;
     const moment = await ask('moment', { at: this.at, table: view === 'table' && name });
     this.#bar.show(moment);
+    this.#showHidden(moment.hidden);
     if (moment.schemaId !== this.schema.schemaId) {
       this.schema = await ask('schema');
       this.#navigation.build();
       this.#navigation.update();
+      this.#view?.showSchema?.();
     }
     this.#navigation.show(moment);
+  }
+
+  #showHidden(names: readonly string[]): void {
+    const listed = names.slice(0, 5).join(', ') + (names.length > 5 ? ` and ${names.length - 5} more` : '');
+    const advice = 'Start again with newer definitions, or run "memoir studio" without --definitions.';
+    draw(this.#outdated, ...textNodes(`The definitions are older than the log, and hide ${listed}. ${advice}`));
+    this.#outdated.hidden = names.length === 0;
   }
 
   /** Waits for new batches, and shows them. */
   async #follow(): Promise<void> {
     for (;;) {
       try {
-        const bounds = await ask('news', { head: this.bounds.head });
+        const { head } = this.bounds;
+        const bounds = await ask('news', { head });
         this.#updateBounds(bounds);
         await pause(bounds.isClosed === true ? MESSAGE_MS : UPDATE_MS);
+        // After a deploy, `memoir studio` replaces its store, and no batch need follow.
+        if (bounds.head === head) this.#moments.refresh(() => this.#showMoment().catch(() => undefined));
       } catch (error) {
         // `fetch` throws a TypeError if there is no answer.
         if (error instanceof TypeError) this.tell('The program does not answer. The page tries again.', true);

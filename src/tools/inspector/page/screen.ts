@@ -36,6 +36,8 @@ export interface Part {
   update(): void;
   /** Called when new batches may have changed what the part shows. */
   follow?(): void;
+  /** Called when tables or indexes were added or dropped. */
+  showSchema?(): void;
   /** Called when the part is replaced. */
   close?(): void;
 }

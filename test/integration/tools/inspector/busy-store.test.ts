@@ -116,6 +116,23 @@ describe('while another process commits ten batches a second', () => {
     await page.locator('.position', { hasText: '#250 of' }).waitFor();
   });
 
+  it('shows the number of the batch that the header describes', async () => {
+    const page = await open();
+    await seeBatches(page);
+    // The page hears of newer batches while it waits for the description of one.
+    await page.route('**/moment?*', async (route) => {
+      const response = await route.fetch();
+      await seeChange(page.locator('tbody td').nth(2));
+      await route.fulfill({ response });
+    });
+    await seeBatches(page);
+    const number = await page.evaluate<string>(
+      `document.querySelector('.time .line button').click(), document.querySelector('.position strong').textContent`,
+    );
+    expect(new URLSearchParams(new URL(page.url()).hash.slice(1)).get('batch')).toBe(number.replace(/\D/g, ''));
+    await page.unrouteAll({ behavior: 'ignoreErrors' });
+  });
+
   it('keeps up with a table whose search is slower than the batches', async () => {
     const page = await open();
     await slowDown(page, 'rows');

@@ -41,7 +41,7 @@ describe('a filter', () => {
     });
     const view: object = createStore({ tables: { rows: table(Row, { primaryKey: 'id' }) } }).now();
     const { shape } = (view as HasDefinitions)[DEFINITION_OF]('rows')!;
-    const parse = (field: string) => () => conditionOf(`${field} is null`, 'UTC', shape);
+    const parse = (field: string) => () => conditionOf(`${field} = 1`, 'UTC', shape);
     for (const field of ['a.b', 'home.city', 'stops.7.zip', 'stops.length', 'byName.x.city', 'any.x.y'])
       expect(parse(field), field).not.toThrow();
     expect(parse('hmoe')).toThrow('there is no field hmoe; the fields are id, a.b, home, stops, byName, any');
@@ -49,6 +49,49 @@ describe('a filter', () => {
     expect(parse('stops.city')).toThrow('the fields are stops.0, stops.length');
     expect(parse('byName.x.town')).toThrow('the fields are byName.x.city, byName.x.zip');
     expect(parse('id.length')).toThrow('id has no fields');
+  });
+
+  describe('with null or missing', () => {
+    const Place = t.strict({ city: t.string, zip: t.union([t.number, t.undefined]) });
+    const Row = t.strict({
+      id: t.string,
+      assignee: t.union([t.string, t.undefined]),
+      prio: t.union([t.number, t.null]),
+      'a.b': t.union([t.number, t.null]),
+      both: t.union([t.string, t.null, t.undefined]),
+      home: t.union([Place, t.null]),
+      work: Place,
+      stops: t.array(Place),
+      byName: t.record(t.string, t.number),
+      any: t.unknown,
+    });
+    const view: object = createStore({ tables: { rows: table(Row, { primaryKey: 'id' }) } }).now();
+    const parse = (text: string) => conditionOf(text, 'UTC', (view as HasDefinitions)[DEFINITION_OF]('rows')!.shape);
+
+    it.each([
+      ['assignee is null', 'assignee is never null; write "assignee is missing"'],
+      ['assignee is not null', 'write "assignee is not missing"'],
+      ['assignee = null', 'null is a value only in quotes; write "assignee is missing"'],
+      ['assignee = missing', 'write "assignee is missing"'],
+      ['both != NULL', 'write "both is not null"'],
+      ['both = missing', 'write "both is missing"'],
+      ['prio is missing', 'write "prio is null"'],
+      ['a.b is missing', 'write "a.b is null"'],
+      ['home.city is null', 'write "home.city is missing"'],
+      ['work.city is missing', 'work.city always has a value'],
+      ['stops.length is missing', 'stops.length always has a value'],
+      ['id = null', 'id always has a value'],
+    ])('refuses %s, and advises the form that can hold', (text, advice) => {
+      expect(() => parse(text)).toThrow(new RegExp(`${advice}$`));
+    });
+
+    it('accepts each test that can hold, and the words in quotes', () => {
+      const stored = { id: 'missing', prio: null, 'a.b': null, home: null, work: {}, stops: [], byName: {}, any: null };
+      const missing = ['assignee', 'both', 'home.city', 'work.zip', 'stops.0', 'stops.0.city', 'byName.x', 'any.x'];
+      for (const field of missing) expect(parse(`${field} is missing`)(stored), field).toBe(true);
+      for (const field of ['prio', 'a.b', 'home', 'any']) expect(parse(`${field} is null`)(stored), field).toBe(true);
+      expect(parse("id = 'missing' and id != 'null' and both is not null")(stored)).toBe(true);
+    });
   });
 
   it('refuses `contains` for values that contain nothing', () => {

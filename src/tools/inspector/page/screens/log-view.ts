@@ -6,9 +6,14 @@ import { NewestFirst } from './newest-first.js';
 
 /** Lists the batches up to the selected offset. */
 export function logView(screen: Screen): Part {
-  const tables = screen.schema.tables.map(({ name }) => h('option', { value: name }, name));
-  const table = h('select', { ariaLabel: 'Table' }, h('option', { value: '' }, 'All tables'), ...tables);
-  return new NewestFirst(screen, {
+  const table = h('select', { ariaLabel: 'Table' });
+  const showSchema = (): void => {
+    const tables = screen.schema.tables.map(({ name }) => h('option', { value: name }, name));
+    table.replaceChildren(h('option', { value: '' }, 'All tables'), ...tables);
+    table.value = screen.place.table;
+  };
+  showSchema();
+  const list = new NewestFirst(screen, {
     label: 'Log',
     many: 'batches',
     filters: { table, actor: searchField('Actor', 'Actor (whole name)'), event: searchField('Event type') },
@@ -20,6 +25,7 @@ export function logView(screen: Screen): Part {
       h('span', { className: 'what' }, ...summaryNodes(batch, false)),
     ],
   });
+  return Object.assign(list, { showSchema });
 }
 
 /** Lists the events of a stream up to the selected offset. */

@@ -54,7 +54,6 @@ export class TableView implements Part {
       table === undefined ? undefined : { table, where: screen.place.where, zone: ZONE },
     );
     const info = screen.schema.tables.find(({ name }) => name === table);
-    const indexes = info?.indexes ?? [];
     this.#grid = new RowGrid({
       keyFields: info?.key ?? [],
       ...(table !== undefined && { sort: (field) => this.#sortBy(field) }),
@@ -64,13 +63,9 @@ export class TableView implements Part {
     this.#filter.onchange = () => screen.go({ where: this.#filter.value.trim() });
     this.#filter.oninput = () => (this.#first.disabled = this.#filter.value.trim() === '');
     this.#first.onclick = () => this.#search.run((isStale) => this.#findFirst(isStale));
-    this.#order.append(
-      h('option', { value: '' }, `by ${info?.key.join(', ') ?? 'key'}`),
-      ...indexes.map(({ name, order }) => h('option', { value: name }, `${name}: ${order.join(', ')}`)),
-    );
+    this.showSchema();
     this.#first.hidden = this.#chart.toggle.hidden = table === undefined;
     if (table === undefined) this.#filter.placeholder = this.#filter.title = 'A part of the name';
-    this.#order.hidden = indexes.length === 0;
     this.#order.onchange = () => screen.go({ index: this.#order.value, sort: '', reverse: false });
     this.#previous.onclick = () => this.#turn(this.#starts.slice(0, -1));
     this.#next.onclick = () => this.#turn([...this.#starts, this.#following]);
@@ -97,6 +92,16 @@ export class TableView implements Part {
     this.#listed = listed;
     this.#chart.update();
     this.#loads.run((isStale) => this.#load(isStale));
+  }
+
+  showSchema(): void {
+    const { key = ['key'], indexes = [] } = this.#screen.schema.tables.find(({ name }) => name === this.#table) ?? {};
+    this.#order.replaceChildren(
+      h('option', { value: '' }, `by ${key.join(', ')}`),
+      ...indexes.map(({ name, order }) => h('option', { value: name }, `${name}: ${order.join(', ')}`)),
+    );
+    this.#order.value = this.#screen.place.index;
+    this.#order.hidden = indexes.length === 0;
   }
 
   follow(): void {

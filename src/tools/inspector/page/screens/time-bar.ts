@@ -59,13 +59,15 @@ export class TimeBar implements Part {
     Object.assign(this.#slider, { min: String(floor - 1), max: String(head), disabled: head < floor });
     this.#slider.value = String(offset);
     this.#slider.ariaValueText = `batch ${offset}`;
-    draw(this.#position, h('strong', {}, `#${formatNumber(offset)}`), dim(` of ${formatNumber(head)}`));
+    // At "Newest", `show` draws the number, since its batch can be another than `head`.
+    if (place.at !== undefined) this.#showPosition(offset, head);
     this.#newest.ariaPressed = String(place.at === undefined);
     if (place.at === undefined || offset >= head) this.#stop();
   }
 
   /** Shows what the batch of this moment did. */
-  show({ batch, offset }: MomentInfo): void {
+  show({ batch, offset, head }: MomentInfo): void {
+    if (this.#screen.place.at === undefined) this.#showPosition(offset, head);
     if (batch === undefined) {
       draw(this.#line, dim(offset === 0 ? 'Before the first batch' : 'The oldest state that is kept'));
       return;
@@ -74,6 +76,10 @@ export class TimeBar implements Part {
       this.#screen.go({ batch: batch.offset, row: '' }),
     );
     draw(this.#line, timeNode(batch.at), open, ...metaNodes(batch.meta), ...summaryNodes(batch, true));
+  }
+
+  #showPosition(offset: number, head: number): void {
+    draw(this.#position, h('strong', {}, `#${formatNumber(offset)}`), dim(` of ${formatNumber(head)}`));
   }
 
   /** Marks the batches that changed the open row. */
