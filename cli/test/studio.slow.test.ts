@@ -146,8 +146,8 @@ it('memoir studio refuses a projection during a rollback that it has followed', 
   const dir = testFolder();
   const orders = table(t.strict({ id: t.number }), { primaryKey: 'id' });
   const totals = groupBy({ name: 'totals', of: { orders }, by: 'id', measures: { n: count() } });
-  const release = async (projections: readonly (typeof totals)[]) => {
-    await using store = await openStore({ tables: { orders }, projections, log: fileLog({ dir }) });
+  const release = async (defined: readonly (typeof totals)[]) => {
+    await using store = await openStore({ tables: { orders }, projections: defined, log: fileLog({ dir }) });
     await store.transact((tx) => tx.orders.insert({ id: store.head }));
   };
   await release([totals]);

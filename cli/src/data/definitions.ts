@@ -127,6 +127,8 @@ export async function loadDefinitions(path: string): Promise<Program> {
     ...pick(NAMES_TO_WRITE),
     // An export with another value is the default, or no option at all.
     ...(exported['scrub'] === false && { scrub: false as const }),
+    // The prefixes in the log apply. Only the program may add one.
+    ...(Boolean(exported['streamsAsState']) && { streamsAsState: [] }),
     [FOR_TOOL]: 'writes',
     // Timers are for the program to fire, with its effects.
     timers: 'manual' as const,
