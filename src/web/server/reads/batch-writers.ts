@@ -66,11 +66,11 @@ export class ChangeWriter implements BatchWriter {
   /** The rows of the erasures that the stream has noted and not yet passed, by offset. */
   readonly #erased = new Map<number, { readonly rows: readonly ErasedRow[]; readonly charge: Charge }>();
 
-  /** @throws `ProblemError` if the request names a table whose past is denied, or a rule cannot read a projection */
+  /** @throws `ProblemError` if the past of a named table or of all is denied, or a rule cannot read a projection */
   constructor(parts: ReadParts, context: RequestContext, selected: Selected) {
     const rights = new Rights(parts.policy, context.user);
-    if (selected.isFiltered) rights.checkPast([...selected.names], 'table');
     const names = new Set([...selected.names].filter((table) => rights.hasPast(table)));
+    if (selected.isFiltered || names.size === 0) rights.checkPast([...selected.names], 'table');
     this.#boundary = new StreamBoundary(parts.reader, rights, names, selected.start);
     parts.store.read((present) => rights.checkProjections(names, present));
     this.#parts = parts;

@@ -111,6 +111,13 @@ describe('where the past is denied', () => {
     expect(await live.next()).toMatchObject({ erased: [], changes: [] });
   });
 
+  it('changes is refused without a filter too, if it would leave out every table', async () => {
+    const { as } = servedDesk({ access: { tickets: { ...deskAccess.tickets, past: false } } });
+    const response = await as('ada').get('changes');
+    expect(response.status).toBe(403);
+    expect(await response.json()).toMatchObject(DENIED);
+  });
+
   it('events follow their own rules', async () => {
     const { store, as } = deskWith(false, { events: { Noted: true } });
     store.transact((tx) => tx.emit('Noted', { to: 'ada' }));
