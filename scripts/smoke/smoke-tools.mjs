@@ -100,7 +100,8 @@ import { createStore, table } from 'memoir';
 import { serve } from 'memoir/server';
 
 const store = createStore({ tables: { tasks: table(t.strict({ id: t.string }), { primaryKey: 'id' }) } });
-const handler = serve(store, { authenticate: () => ({ user: { id: 'ada' } }), access: { tasks: { read: true } } });
+const access = { tasks: { read: true, past: true } };
+const handler = serve(store, { authenticate: () => ({ user: { id: 'ada' } }), access });
 const server = Bun.serve({ hostname: '127.0.0.1', port: 0, fetch: handler });
 const body = JSON.stringify({ subscriptions: [{ from: 'tasks' }] });
 const answers = await Promise.all([
