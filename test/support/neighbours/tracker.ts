@@ -87,6 +87,7 @@ export async function serveTracker(dir: string, ticketCount: number) {
   const handler = serve(store, {
     commands,
     authenticate: ({ headers }) => ({ user: { id: headers.get('authorization')! } }),
+    reconnectMs: Infinity, // the quiet user keeps one stream for all tests
     access: {
       projects: { read: isMember, past: true },
       tickets: { read: (user: { id: string }) => ({ $has: { project: isMember(user) } }), past: true },
