@@ -34,16 +34,17 @@ const npmTest = (...paths) => ({
   accepts: (file) => !isSlow(file),
   command: () => 'on_oldest counted test -s --',
 });
-// These mostly compute, which the newest Node does fastest.
 const slow = suite('on_newest tests', ['slow', 'isolated'], { accepts: isSlow });
 const types = suite('on_newest tests', ['types']);
 const structures = suite('on_newest tests', ['structures']);
-const integration = suite('MEMOIR_BROWSER=Chromium on_lts tests', ['integration', 'reloading'], { options: [WAITING] });
-const differential = suite('on_lts tests', ['differential']);
-const modelsWithFewSeeds = suite('MEMOIR_FEW_SEEDS=true on_lts tests', ['model']);
-const inChromium = suite('on_lts tests', ['browser', 'quota']);
-const cluster = suite('on_lts tests', ['cluster']);
-const inContainers = suite('on_lts tests', ['containers']);
+const integration = suite('MEMOIR_BROWSER=Chromium on_newest tests', ['integration', 'reloading'], {
+  options: [WAITING],
+});
+const differential = suite('on_newest tests', ['differential']);
+const modelsWithFewSeeds = suite('MEMOIR_FEW_SEEDS=true on_newest tests', ['model']);
+const inChromium = suite('on_newest tests', ['browser', 'quota']);
+const cluster = suite('on_newest tests', ['cluster']);
+const inContainers = suite('on_newest tests', ['containers']);
 
 /** For the default stages, with `npm ci` and the build. `check` runs alongside `package`. */
 export const DEFAULT_BUDGET = 1200;
@@ -164,7 +165,7 @@ export const SUBJECTS = {
       `on_newest tests csp test/{unit,random/property}/codecs/{avro,json,shapes,values}/ test/unit/core/core-store \
         test/unit/{codecs/standard-schema/compile-zod,query/group-keys} \
         test/random/property/{codecs/generated-code,features/snapshots/ordered-rows,query/queries,store/selective-reads}`,
-      `on_lts tests browser test/{unit,random/property}/codecs/{avro,bytes,json,keys,values}/ \
+      `on_newest tests browser test/{unit,random/property}/codecs/{avro,bytes,json,keys,values}/ \
         test/random/property/{features/snapshots/snapshot,store/durable-store}`,
     ],
   },
@@ -203,7 +204,7 @@ export const SUBJECTS = {
         'test/random/crashes/storage/backups/interrupted-updates.',
       ),
       integration('test/integration/storage/', 'test/integration/log/'),
-      suite('on_lts tests', ['sqlite'])('test/integration/sqlite/'), // the oldest Node lacks node:sqlite
+      suite('on_newest tests', ['sqlite'])('test/integration/sqlite/'), // the oldest Node lacks node:sqlite
     ],
   },
   tenants: {
@@ -312,10 +313,10 @@ export const SUBJECTS = {
     steps: [
       slow('test/unit/examples/', 'test/unit/bench/', 'test/unit/docs/'),
       integration('test/integration/examples/', 'test/integration/bench/'),
-      'on_lts step npm run -s example:helpdesk',
-      'on_lts step npm run -s example:raft',
-      'on_lts step npm run -s example:cluster',
-      'on_lts step npm run -s example:cluster postgres',
+      'on_newest step npm run -s example:helpdesk',
+      'on_newest step npm run -s example:raft',
+      'on_newest step npm run -s example:cluster',
+      'on_newest step npm run -s example:cluster postgres',
     ],
   },
   seeds: {
@@ -324,7 +325,7 @@ export const SUBJECTS = {
     covers: ['src/features/', 'src/fsm/', 'src/projections/', 'src/tenants/', 'test/random/model/'],
     needs: ['compiler'],
     // The models that call `seedCount`. The others need all their seeds to reach their rare cases, or have few.
-    steps: ['on_lts tests model test/random/model/{chains,nodes,releases,writers}/'],
+    steps: ['on_newest tests model test/random/model/{chains,nodes,releases,writers}/'],
   },
 };
 
@@ -358,10 +359,10 @@ export const NIGHTLY = {
     needs: ['nodes', 'chromium', 'debian openssl', 'use_go'],
     steps: [
       'pack',
-      'step env MEMOIR_NEWEST_NODE="$TOOLS/node-$NEWEST_NODE/bin/node" npm run -s smoke -- "$tarball"',
+      'on_oldest step env MEMOIR_NEWEST_NODE="$TOOLS/node-$NEWEST_NODE/bin/node" npm run -s smoke -- "$tarball"',
       suite('tests', ['nextjs'])('test/package/nextjs/'),
-      'on_lts step npm run -s release',
-      suite('on_lts tests', ['release'])('test/package/release/'),
+      'on_newest step npm run -s release',
+      suite('on_newest tests', ['release'])('test/package/release/'),
       'on_newest step npm run -s check:package',
     ],
   },
@@ -398,7 +399,7 @@ export const NIGHTLY = {
     about: 'the scenarios and the fault tests on etcd 3.7 and NATS 2.15, which it builds from their Go modules',
     needs: ['servers', 'use_newest_databases'],
     steps: [
-      `MEMOIR_SCENARIOS=databases on_lts tests integration ${WAITING} \
+      `MEMOIR_SCENARIOS=databases on_newest tests integration ${WAITING} \
         test/integration/storage/{etcd/,jetstream/,restored-database,slow-link} \
         test/integration/store/{shared-store,failed-rebuilds} test/integration/scenarios/scenarios \
         test/integration/features/{consumers/leased-consumers,subscriptions/jetstream-recipe}`,
@@ -410,8 +411,8 @@ export const NIGHTLY = {
     needs: ['servers'],
     steps: [
       'pack',
-      suite('on_lts tests', ['previous'])('test/compatibility/previous-release/'),
-      suite('on_lts tests', ['mixed'])('test/compatibility/previous-release/mixed/'),
+      suite('on_newest tests', ['previous'])('test/compatibility/previous-release/'),
+      suite('on_newest tests', ['mixed'])('test/compatibility/previous-release/mixed/'),
     ],
   },
 };

@@ -1,6 +1,6 @@
 module memoir/bench
 
-go 1.26.0
+go 1.27.0
 
 ignore (
 	dist

@@ -42,7 +42,7 @@ jobs:
     timeout-minutes: 60
     # The stages install Debian's packages. Without an init process, a killed child of a test would stay a zombie.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --init --shm-size=2g
     strategy:
       fail-fast: false
@@ -67,7 +67,7 @@ jobs:
     # --privileged gives all capabilities, lifts seccomp and AppArmor, and mounts /sys and the cgroups writable:
     # https://docs.docker.com/reference/cli/docker/container/run/#privileged
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --init --privileged
     strategy:
       fail-fast: false

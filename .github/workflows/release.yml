@@ -17,10 +17,10 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version: 26
       - uses: actions/setup-go@v6
         with:
-          go-version: '1.26'
+          go-version: '1.27'
           check-latest: true # the binaries contain Go's TLS, so they need its latest fixes
           cache: false
       - run: npm ci

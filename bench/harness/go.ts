@@ -6,7 +6,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
  */
 export function buildGo(folder: string, program: string, main = '.'): void {
   if (spawnSync('go', ['version']).status !== 0)
-    throw new Error(`cannot build ${program}: install Go 1.26 or later, and put go on PATH`);
+    throw new Error(`cannot build ${program}: install Go 1.27 or later, and put go on PATH`);
   execFileSync('go', ['build', '-mod=readonly', '-buildvcs=false', '-o', program, main], {
     cwd: folder,
     env: { ...process.env, CGO_ENABLED: '0', GOWORK: 'off' },

@@ -1,5 +1,5 @@
 # Build from the project's root: docker build --file __folder__/Dockerfile --tag tasks .
-FROM node:24-slim
+FROM node:26-slim
 WORKDIR /app
 # A tarball of memoir must be next to package.json, and installed from there.
 COPY package.json package-lock.json *.tgz ./

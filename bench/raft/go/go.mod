@@ -1,7 +1,7 @@
 // A module apart from that of the other benchmarks, so that etcd is built with the dependencies of its release.
 module memoir/bench/raft
 
-go 1.26.0
+go 1.27.0
 
 tool go.etcd.io/etcd/server/v3
 

@@ -1,11 +1,11 @@
 # Build from the project's root: docker build --file __folder__/Dockerfile --tag tasks .
-FROM node:24-slim AS packages
+FROM node:26-slim AS packages
 WORKDIR /app
 # The tarballs of memoir must be next to package.json, and installed from there.
 COPY package.json package-lock.json *.tgz ./
 RUN npm ci --omit=dev
 
-FROM golang:1.26 AS raftd
+FROM golang:1.27 AS raftd
 WORKDIR /src
 COPY --from=packages /app/node_modules/memoir/raftd ./
 RUN CGO_ENABLED=0 go build -trimpath -buildvcs=false -o bin/raftd .

@@ -10,7 +10,7 @@ import { copyDebian } from './debian.js';
 import { PATIENTLY, quoted, type Result, type Sandbox } from './sandbox.js';
 
 /** The names in the Dockerfiles. With a local image of each name, nothing is pulled. */
-const BASES = ['node:24-slim', 'golang:1.26'];
+const BASES = ['node:26-slim', 'golang:1.27'];
 const PATH = '/usr/local/go/bin:/usr/local/bin:/usr/sbin:/usr/bin';
 
 /** The hosts, each with a network namespace on a bridge in the sandbox. */

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 
 import type { TestProject } from 'vitest/node';
 
-const NEEDS = 'The differential tests need Go 1.26 or later, which downloads go-memdb for the first build.';
+const NEEDS = 'The differential tests need Go 1.27 or later, which downloads go-memdb for the first build.';
 
 /** Builds the program that runs histories on go-memdb, and removes it after the tests. */
 export function setup(project: TestProject): () => void {

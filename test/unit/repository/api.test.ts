@@ -54,9 +54,9 @@ describe('the page on stability', () => {
 
   it('has the versions of Node from `engines` and from the gate', () => {
     const gate = read('.ci/run');
-    const [oldest, lts, newest] = ['OLDEST', 'LTS', 'NEWEST'].map((name) => gate.match(`\n${name}_NODE=(.+)`)![1]);
+    const [oldest, newest] = ['OLDEST', 'NEWEST'].map((name) => gate.match(`\n${name}_NODE=(.+)`)![1]);
     expect(manifest.engines.node).toBe(`>=${oldest}`);
-    expect(page).toContain(`needs Node ${oldest} or later, and is tested on Node ${oldest}, ${lts} and ${newest}.`);
+    expect(page).toContain(`needs Node ${oldest} or later, and is tested on Node ${oldest} and ${newest}.`);
     expect(read('README.md')).toContain(`Node ${oldest} or later`);
   });
 });

@@ -19,18 +19,18 @@ function build(version: string | undefined, ...args: string[]) {
 }
 
 it.each([undefined, '1.19.8'])('names the version of Go that it needs, if it finds %s', (version) => {
-  expect(build(version)).toMatchObject({ status: 1, stderr: expect.stringContaining('needs Go 1.26') });
+  expect(build(version)).toMatchObject({ status: 1, stderr: expect.stringContaining('needs Go 1.27') });
 });
 
 it('builds the pinned modules for a target', () => {
-  const { stdout } = build('1.26.0', '--modules', '--target', 'windows/arm64', '--out', '/raftd.exe');
+  const { stdout } = build('1.27.0', '--modules', '--target', 'windows/arm64', '--out', '/raftd.exe');
   expect(stdout).toMatch(/windows arm64 off build -mod=readonly .* -o \/raftd.exe/);
 });
 
 it("refuses to overwrite the host's raftd with one cross-compiled by --target", () => {
-  expect(build('1.26.0', '--target', 'windows/arm64')).toMatchObject({ status: 2, stdout: '' });
+  expect(build('1.27.0', '--target', 'windows/arm64')).toMatchObject({ status: 2, stdout: '' });
 });
 
 it('builds with --unless-prebuilt if no prebuilt raftd is installed', () => {
-  expect(build('1.26.0', '--unless-prebuilt').stdout).toContain('build -mod=readonly');
+  expect(build('1.27.0', '--unless-prebuilt').stdout).toContain('build -mod=readonly');
 });

@@ -1,6 +1,6 @@
 module memoir/test/random/differential/memdb
 
-go 1.26.0
+go 1.27.0
 
 require github.com/hashicorp/go-memdb v1.3.5
 
