@@ -22,14 +22,14 @@ export interface Changes {
   readonly [option: string]: unknown;
 }
 
-export const machine = ({ tables, commands, ...options }: Changes = {}) =>
+export const machine = ({ tables, commands, ...options }: Changes = {}): AnyFsm =>
   createFsm({
     tables: { jobs, ...tables },
     commands: { add, ...commands },
     events: { Seen: Note },
     lineage: 'jobs',
     ...options,
-  } as never) as unknown as AnyFsm;
+  } as never);
 
 /** A replicated log. */
 export class Log {

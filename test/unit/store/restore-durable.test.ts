@@ -275,7 +275,8 @@ describe('a restore of a store with a durable log', () => {
     store.changes({ markers: true }).subscribe((item) => {
       if ('marker' in item && item.marker === 'reset') made.push(put(store, `r${item.offset}`));
     });
-    await Promise.all([store.restore(await bytesOf(9)), store.restore(await bytesOf(2))]);
+    const [nine, two] = [await bytesOf(9), await bytesOf(2)];
+    await Promise.all([store.restore(nine), store.restore(two)]);
     await Promise.allSettled(made);
     expect([made.length, store.head, [...store.now().items.scan()].map(({ id }) => id)]).toEqual([2, 3, ['o', 'r2']]);
     await store.close();

@@ -1,4 +1,9 @@
-import { InMemoryMetricExporter, MeterProvider, PeriodicExportingMetricReader } from '@opentelemetry/sdk-metrics';
+import {
+  AggregationTemporality,
+  InMemoryMetricExporter,
+  MeterProvider,
+  PeriodicExportingMetricReader,
+} from '@opentelemetry/sdk-metrics';
 import * as t from 'io-ts';
 import { createStore, effects, openStore, table } from 'memoir';
 import { commandOn } from 'memoir/commands';
@@ -28,7 +33,9 @@ interface Collected {
 }
 
 function startSdk() {
-  const reader = new PeriodicExportingMetricReader({ exporter: new InMemoryMetricExporter(1) });
+  const reader = new PeriodicExportingMetricReader({
+    exporter: new InMemoryMetricExporter(AggregationTemporality.CUMULATIVE),
+  });
   const provider = new MeterProvider({ readers: [reader] });
   /** The data points of each metric. */
   const collect = async () => {

@@ -22,6 +22,7 @@ export const followingProjections = feature({
             const running = followers.get(name);
             if (followers.delete(name)) return running!.close();
             const { head } = world.reader;
+            // oxlint-disable-next-line typescript/no-unnecessary-type-assertion -- tsc needs it
             const started = await world.reader.project(FOLDS[name].define(world.tables, 0) as never);
             followers.set(name, started as never);
             expectTrue('a projection has caught up when it starts', started.head >= head, started.head);

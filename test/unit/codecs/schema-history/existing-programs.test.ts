@@ -51,7 +51,7 @@ it('replaces a list whose items have a field that an earlier release had', async
 describe('a state machine computes what nodes with an older version of memoir do', () => {
   const node = (release: { tables: ReturnType<typeof users>['tables']; migrate?: typeof retitle; drop?: string[] }) => {
     const add = commandOn(release.tables)(z.object({}), (tx) => void tx.users.put({ id: 'a', name: 'x' } as never));
-    return createFsm({ ...release, commands: { add } } as never) as ReturnType<typeof createFsm>;
+    return createFsm({ ...release, commands: { add } } as never);
   };
   const restored = async (first: Parameters<typeof node>[0], second: Parameters<typeof node>[0]) => {
     const [from, to] = [node(first), node(second)];

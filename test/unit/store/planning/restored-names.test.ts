@@ -28,6 +28,7 @@ it('refuses to restore a snapshot with a name that the release does not account 
 
 it('restores an older snapshot with a name that the log has dropped since', async () => {
   const { run } = releaseFolder();
+  // oxlint-disable-next-line typescript/no-unnecessary-type-assertion -- tsc needs it
   const bytes = (await run(older, snapshotWithPhone)) as Uint8Array;
   await run({ ...renamed(), drop: ['users.phone'] });
   expect(await run(renamed(), (store) => store.restore(bytes), users)).toEqual([{ id: 'ada' }]);
