@@ -116,10 +116,8 @@ console.log((await post('/api/query', { query: me }, { cookie, 'sec-fetch-site':
 const client = connect({ url: '/api', tables: { users }, user, headers: { cookie }, fetch: send });
 const synced = await firstValueFrom(client.live(me).pipe(filter(({ isLoading }) => !isLoading)));
 console.log(synced.value[0]?.email); // ada@example.org
-const changes = await send('/api/changes', { headers: { cookie } });
 
 await post('/logout', {}, { cookie });
-console.log((await changes.text()).includes('LoginExpired')); // true
 const { problem } = await firstValueFrom(client.statusChanges().pipe(filter(({ needs }) => needs === 'login')));
 console.log(problem?.status, problem?.reason); // 401 Unauthenticated
 await client.close({ forget: true });
