@@ -66,7 +66,7 @@ const optional = {
 const node = await openNode({ ...newest!, ...optional, activation, consensus, log, environment: 'test', onError });
 const handler = serve(node, {
   commands: noteCommands,
-  access: { notes: { read: true } },
+  access: { notes: { read: true, past: true } },
   authenticate: () => ({ user: { id: 'ada' } }),
   onError,
 });
