@@ -93,7 +93,7 @@ it('restores a backup into a running cluster, whose clients and streams start ov
   expect(await notesOf(cluster)).toEqual(FOUNDERS.map(() => 'later,saved'));
   expect(await cluster.hashes()).toHaveLength(1);
   const text = await stream.text();
-  expect(text).toContain('LineageChanged');
+  expect(text).toContain('"status":503'); // the node has replaced its machine, so the reader resumes
   const lastId = [...text.matchAll(/^id: ?(.+)$/gm)].at(-1)![1];
   for (const id of FOUNDERS)
     await until(async () => expect(await (await changes(cluster, id, lastId)).text()).toContain('LineageChanged'));

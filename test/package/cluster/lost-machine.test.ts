@@ -227,9 +227,12 @@ it('shows that a restore has paused its effects and stopped its subscription, an
   await expect.poll(delivered, PATIENCE).toContain(id);
 });
 
-it('serves its folder while the bucket is unavailable, and reports that the backup is late', async () => {
+it('serves only reads while the bucket is unavailable, and reports that the backup is late', async () => {
   const server = await start(WRONG_KEY);
-  await server.add(-1);
+  const numbers = await server.numbers();
+  expect(numbers).toContain(-1);
+  await expect(server.add(-2)).rejects.toThrow('LogRefused');
+  expect(await server.numbers()).toEqual(numbers);
   await expect.poll(() => server.status('/health/backup'), PATIENCE).toBe(503);
   expect([await server.status('/health'), server.output()]).toEqual([200, expect.stringContaining('403')]);
 });
