@@ -2,7 +2,8 @@
 export class HeldCalls {
   /** The projection that is being repaired. */
   projection: string | undefined;
-  #ended: Promise<unknown> = Promise.resolve();
+  /** Undefined at first, because a promise would keep the async context that opened the store alive (up to Node 22). */
+  #ended: Promise<unknown> | undefined;
   #waiting = 0;
 
   /** Stays true until the last waiting call has run, so that no later one overtakes it. */
