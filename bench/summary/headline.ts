@@ -5,6 +5,9 @@ import { MANY } from '../raft/workload.js';
 import { FULL } from '../restart/cases.js';
 import type { Summary } from './published.js';
 
+/** The groups that the README's table draws on. */
+export const HEADLINE_GROUPS = ['memdb', 'commits', 'tpcc', 'replay', 'restart', 'fsm', 'raft'] as const;
+
 const PEERS = [...MEMOIRS, SQLITE, MEMDB, 'etcd'];
 const TPCC_PEERS: Readonly<Record<string, string>> = {
   'memoir-default': 'development',
@@ -19,7 +22,7 @@ const duration = (ms: number) => (ms >= 1000 ? rough(ms / 1000, ' s') : rough(ms
 
 /** The README's table. Cells that were not measured are blank. */
 export function headline(groups: Summary['groups']): string {
-  const of = (group: string) => new Figures(groups[group] ?? []);
+  const of = (group: (typeof HEADLINE_GROUPS)[number]) => new Figures(groups[group] ?? []);
   const row = (title: string, cellOf: (peer: string) => string) => [title, ...PEERS.map(cellOf)];
   const tpcc = (name: string, peer: string) => of('tpcc').median(name, { part: 'folder', peer: TPCC_PEERS[peer] });
   return table(

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { Figures, shownOrigin } from '../harness/figures.js';
 import { ROOT, type Origin } from '../harness/launch.js';
 import { GROUPS } from './groups.js';
-import { headline } from './headline.js';
+import { headline, HEADLINE_GROUPS } from './headline.js';
 import type { Summary } from './published.js';
 
 /** The pages with generated sections. */
@@ -22,13 +22,13 @@ type Sections = Readonly<Record<string, string | undefined>>;
 export function sectionsOf(summary: Summary | undefined): Sections {
   if (summary === undefined) return { headline: headline({}) };
   const { groups, rounds } = summary;
-  const measured = `Medians of ${rounds} ${rounds === 1 ? 'round' : 'rounds'}, measured on ${shownOrigin(summary)}.`;
+  const medians = `Medians of ${rounds} ${rounds === 1 ? 'round' : 'rounds'}`;
   const steal = `Steal time: at most ${(100 * summary.steal).toFixed(1)} % in a group.`;
   return {
     ...Object.fromEntries(Object.keys(groups).map((name) => [name, reportOf(summary, name)])),
     headline: headline(groups),
-    machine: [measured, ...laterRunsOf(summary)].join(' '),
-    origin: `${measured} Versions: ${versionsOf(summary)}. ${steal}`,
+    machine: `${medians}: ${headlineRunsOf(summary)}.`,
+    origin: `${medians}, measured on ${shownOrigin(summary)}. Versions: ${versionsOf(summary)}. ${steal}`,
   };
 }
 
@@ -41,14 +41,15 @@ function reportOf({ groups, origins }: Summary, name: string): string | undefine
   return `${report}\n\n${measured} Versions: ${versionsOf(origin)}.`;
 }
 
-/** A sentence for each later run of some groups. */
-function laterRunsOf({ origins = {} }: Summary): readonly string[] {
+/** The runs that the README's figures come from. If there are several, each names its groups. */
+function headlineRunsOf(summary: Summary): string {
   const runs = new Map<string, readonly string[]>();
-  for (const [name, origin] of Object.entries(origins)) {
+  for (const name of HEADLINE_GROUPS) {
+    const origin = summary.origins?.[name] ?? summary;
     const run = `memoir ${origin.versions['memoir']}, ${shownOrigin(origin)}`;
     runs.set(run, [...(runs.get(run) ?? []), name]);
   }
-  return Array.from(runs, ([run, names]) => `Measured separately (${names.join(', ')}): ${run}.`);
+  return Array.from(runs, ([run, names]) => (runs.size === 1 ? run : `${run} (${names.join(', ')})`)).join('; ');
 }
 
 function versionsOf({ versions: { node: _node, v8: _v8, ...versions } }: Origin): string {

@@ -127,7 +127,9 @@ describe('publishing', () => {
     const later = { ...run({ commits }), commit: 'ba9876543210', versions: { node: '20.1.0', memoir: '2.0.0' } };
     const summary = merged(run(), later, () => false);
     expect(sectionsOf(summary)['commits']).toContain('Measured separately, on 2026-01-02, 2 × Z80');
-    expect(sectionsOf(summary)['machine']).toContain('Measured separately (commits): memoir 2.0.0');
+    expect(sectionsOf(summary)['machine']).toMatch(/; memoir 2\.0\.0, [^;]* \(commits\)\.$/);
+    const ofOtherGroup = merged(run(), { ...later, groups: { other: [] } }, () => false);
+    expect(sectionsOf(ofOtherGroup)['machine']).toBe(sectionsOf(run())['machine']);
     expect(summary.versions).toEqual(run().versions);
     expect(merged(summary, later, () => true).origins).toEqual({});
     const elsewhere = { ...later, machine: { ...later.machine, cores: 4 } };
