@@ -18,8 +18,7 @@ Builds raftd for memoir/raft, from pinned Go modules. ${NEEDS}
 
   --out FILE        where to put it, for the option binary; by default where hashicorpRaft looks
   --target OS/ARCH  build for another system, such as linux/amd64, darwin/arm64 or windows/amd64; needs --out
-  --unless-prebuilt do nothing if the tarball with the prebuilt raftd is installed
-  --modules         has no effect`;
+  --unless-prebuilt do nothing if the tarball with the prebuilt raftd is installed`;
 
 function exit(message, status = 1) {
   console[status === 0 ? 'log' : 'error'](message);
@@ -29,7 +28,7 @@ function exit(message, status = 1) {
 function parse() {
   const text = { type: 'string' };
   const flag = { type: 'boolean' };
-  const options = { out: text, target: text, 'unless-prebuilt': flag, modules: flag, help: flag };
+  const options = { out: text, target: text, 'unless-prebuilt': flag, help: flag };
   try {
     const { positionals, values } = parseArgs({ options, allowPositionals: true });
     if (values.help) exit(USAGE, 0);

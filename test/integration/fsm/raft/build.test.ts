@@ -23,7 +23,7 @@ it.each([undefined, '1.19.8'])('names the version of Go that it needs, if it fin
 });
 
 it('builds the pinned modules for a target', () => {
-  const { stdout } = build('1.27.0', '--modules', '--target', 'windows/arm64', '--out', '/raftd.exe');
+  const { stdout } = build('1.27.0', '--target', 'windows/arm64', '--out', '/raftd.exe');
   expect(stdout).toMatch(/windows arm64 off build -mod=readonly .* -o \/raftd.exe/);
 });
 
