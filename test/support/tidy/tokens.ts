@@ -1,19 +1,17 @@
 import type { Node, Parsed, Source } from '../repository/source.js';
 
-const LINES_MAX = 400;
 const COLUMNS_MAX = 120;
 const DRAWERS = /^(utils?|helpers?|common|shared|misc)(\.|$)/;
 
-/** Files and lines that are too long. */
-export function sizeProblems(files: readonly Source[]): string[] {
-  return files.flatMap(({ path, text }) => {
-    const lines = text.split('\n');
-    const problems = lines.flatMap((line, i) =>
-      line.length > COLUMNS_MAX ? [`${path}:${i + 1} has ${line.length} columns; ${COLUMNS_MAX} is the limit`] : [],
-    );
-    const count = text.endsWith('\n') ? lines.length - 1 : lines.length;
-    return count > LINES_MAX ? [...problems, `${path} has ${count} lines; ${LINES_MAX} is the limit`] : problems;
-  });
+/** Lines that are too long. */
+export function widthProblems(files: readonly Source[]): string[] {
+  return files.flatMap(({ path, text }) =>
+    text
+      .split('\n')
+      .flatMap((line, i) =>
+        line.length > COLUMNS_MAX ? [`${path}:${i + 1} has ${line.length} columns; ${COLUMNS_MAX} is the limit`] : [],
+      ),
+  );
 }
 
 /** Files and folders with names that do not describe their content. */

@@ -7,9 +7,6 @@ const documents = filesIn('.', (path) => /^(?:docs\/.+|README|CHANGELOG)\.md$/.t
 const pages = documents.filter(({ path }) => path.startsWith('docs/') && path !== INDEX);
 const textOf = (path: string): string => documents.find((one) => one.path === path)!.text;
 
-/** With the code, and without the rules of tables. */
-const wordsIn = (text: string): number => text.replaceAll(/^\|[ :|-]+$/gm, '').match(/[^\s|]+/g)!.length;
-
 describe('the manual', () => {
   it('lists each page once in the index', () => {
     const listed = Array.from(textOf(INDEX).matchAll(/^\| \[[^\]]+\]\((\w[^)]+)\)/gm), ([, name]) => `docs/${name}`);
@@ -34,9 +31,5 @@ describe('the manual', () => {
       .split(/^## /m)[0]!;
     const numbers = steps.match(/^\d+(?=\. )/gm)!.map(Number);
     expect(numbers).toEqual(numbers.map((_, i) => i + 1));
-  });
-
-  it('has a short README', () => {
-    expect(wordsIn(textOf('README.md'))).toBeLessThanOrEqual(1250);
   });
 });

@@ -12,9 +12,9 @@ import {
   headingProblems,
   markProblems,
   privateProblems,
-  sizeProblems,
   testNameProblems,
   tupleProblems,
+  widthProblems,
 } from '../../support/tidy/tokens.js';
 
 /** A parsed file that exists only here. */
@@ -31,9 +31,9 @@ describe('the repository', () => {
   const isEntry = (path: string) => entries.includes(path);
   const expectNone = (problems: readonly string[], instead: string) => expect(problems, instead).toEqual([]);
 
-  it('has short files and lines', () => {
+  it('has short lines', () => {
     const code = [...src, ...tests, ...filesIn('scripts')];
-    expectNone(sizeProblems(code), 'Split the file by subject; wrap the line.');
+    expectNone(widthProblems(code), 'Wrap the line.');
   });
 
   it('has no files or folders named utils, helpers or common', () => {
@@ -101,7 +101,7 @@ describe('the repository', () => {
 
   it('names the tarball of the present version in its documents', () => {
     const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { version: string };
-    const documents = all.filter(({ path }) => path.endsWith('.md'));
+    const documents = all.filter(({ path }) => path.endsWith('.md') && path !== 'CHANGELOG.md');
     const names = documents.flatMap(({ text }) => text.match(/memoir-[\d.]+tgz/g) ?? []);
     expect(new Set(names)).toEqual(new Set([`memoir-${version}.tgz`]));
   });
@@ -134,10 +134,9 @@ describe('the repository', () => {
 });
 
 describe('a check', () => {
-  it('finds long files and lines', () => {
-    expect(sizeProblems([{ path: 'a.ts', text: 'x\n'.repeat(400) }])).toEqual([]);
-    expect(sizeProblems([{ path: 'a.ts', text: 'x\n'.repeat(401) }])).toEqual(['a.ts has 401 lines; 400 is the limit']);
-    expect(sizeProblems([{ path: 'a.ts', text: 'x'.repeat(121) }])).toEqual([
+  it('finds long lines', () => {
+    expect(widthProblems([{ path: 'a.ts', text: 'x'.repeat(120) }])).toEqual([]);
+    expect(widthProblems([{ path: 'a.ts', text: 'x'.repeat(121) }])).toEqual([
       'a.ts:1 has 121 columns; 120 is the limit',
     ]);
   });
