@@ -12,12 +12,6 @@ const effort = Math.max(1, Number(process.env['MEMOIR_RUNS'] ?? 100) / 100);
 /** Whether each property test has the same seed every time: see test/support/setup/runs.ts. */
 const hasUsualSeed = (process.env['MEMOIR_RUNS'] ?? process.env['MEMOIR_SEED']) === undefined;
 
-/**
- * On Node 20, V8 spends a seventh of a run on optimizing code that a test is about to finish with. This makes it wait
- * fifteen times as long. Newer versions lack the flag.
- */
-const lateOptimization = process.versions.node.startsWith('20.') ? ['--interrupt-budget=2000000'] : [];
-
 /** Test files that take seconds. */
 const slow = ['{test,cli/test}/**/*.slow.test.ts'];
 
@@ -50,8 +44,8 @@ const reloading = [
 /** Integration tests of what differs between Chromium, Firefox and WebKit. */
 const webdriver = ['test/integration/browsers/*.test.ts'];
 
-/** Integration tests that have projects of their own, since they need a browser, a broker or a newer Node. */
-const otherHosts = ['test/integration/{in-chromium,kafka,sqlite}/**'];
+/** Integration tests that have projects of their own, since they need a browser or a broker. */
+const otherHosts = ['test/integration/{in-chromium,kafka}/**'];
 
 /** Tests of avsc, which needs a Buffer and generates code, and those that use ajv, which generates code, too. */
 const generating = ['**/*-avro.property.test.ts', '**/openapi.test.ts', '**/file/lock-watcher.test.ts'];
@@ -96,7 +90,7 @@ const project = (name: string, options: Options) => ({
     name,
     include: [],
     // Projects, and later runs, share the files that Vite has transformed.
-    experimental: { fsModuleCache: true },
+    fsModuleCache: true,
     // A busy machine can stop a process for more than a second, which is the usual limit.
     expect: { poll: { interval: 10, timeout: 8_000 } },
     ...options,
@@ -142,7 +136,6 @@ export default defineConfig({
         include: [...unitTests, ...propertyTests, ...cliTests],
         exclude: slow,
         isolate: false,
-        execArgv: lateOptimization,
         globalSetup: ['test/support/setup/build-inspector-page.ts'],
         setupFiles: [
           'test/support/setup/runs.ts',
@@ -229,12 +222,7 @@ export default defineConfig({
         include: ['test/integration/**/*.test.ts'],
         exclude: [...reloading, ...webdriver, ...otherHosts],
         isolate: false,
-        execArgv: lateOptimization,
-        globalSetup: [
-          'test/support/setup/build-inspector-page.ts',
-          'test/random/differential/sql/install.ts',
-          'test/support/setup/start-postgres.ts',
-        ],
+        globalSetup: ['test/support/setup/build-inspector-page.ts', 'test/support/setup/start-postgres.ts'],
         setupFiles: ['test/support/setup/check-stores.ts', 'test/support/setup/stop-waits.ts'],
         testTimeout: 240_000,
         hookTimeout: 120_000, // hooks start servers
@@ -261,12 +249,6 @@ export default defineConfig({
         include: ['test/integration/kafka/*.test.ts'],
         globalSetup: ['test/integration/kafka/install.ts'],
         testTimeout: 600_000, // only to end a test that hangs
-        hookTimeout: 60_000,
-      }),
-      compiled('sqlite', {
-        include: ['test/integration/sqlite/*.test.ts'],
-        setupFiles: ['test/support/setup/check-stores.ts'],
-        testTimeout: 240_000,
         hookTimeout: 60_000,
       }),
       // Without the aliases, which lead to the sources.
@@ -321,13 +303,11 @@ export default defineConfig({
       }),
       compiled('model', {
         include: ['test/random/model/**/*.test.ts'],
-        execArgv: lateOptimization,
-        globalSetup: ['test/random/differential/sql/install.ts'],
         testTimeout: 0, // each step of a program has a time limit
       }),
       compiled('differential', {
         include: ['test/random/differential/**/*.test.ts'],
-        globalSetup: ['test/random/differential/build.ts', 'test/random/differential/sql/install.ts'],
+        globalSetup: ['test/random/differential/build.ts'],
         setupFiles: ['test/support/setup/runs.ts', 'test/support/setup/check-stores.ts'],
         testTimeout: 120_000 * effort,
       }),

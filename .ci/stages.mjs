@@ -32,19 +32,19 @@ const npmTest = (...paths) => ({
   projects: ['quick'],
   paths,
   accepts: (file) => !isSlow(file),
-  command: () => 'on_oldest counted test -s --',
+  command: () => 'counted test -s --',
 });
-const slow = suite('on_newest tests', ['slow', 'isolated'], { accepts: isSlow });
-const types = suite('on_newest tests', ['types']);
-const structures = suite('on_newest tests', ['structures']);
-const integration = suite('MEMOIR_BROWSER=Chromium on_newest tests', ['integration', 'reloading'], {
+const slow = suite('tests', ['slow', 'isolated'], { accepts: isSlow });
+const types = suite('tests', ['types']);
+const structures = suite('tests', ['structures']);
+const integration = suite('MEMOIR_BROWSER=Chromium tests', ['integration', 'reloading'], {
   options: [WAITING],
 });
-const differential = suite('on_newest tests', ['differential']);
-const modelsWithFewSeeds = suite('MEMOIR_FEW_SEEDS=true on_newest tests', ['model']);
-const inChromium = suite('on_newest tests', ['browser', 'quota']);
-const cluster = suite('on_newest tests', ['cluster']);
-const inContainers = suite('on_newest tests', ['containers']);
+const differential = suite('tests', ['differential']);
+const modelsWithFewSeeds = suite('MEMOIR_FEW_SEEDS=true tests', ['model']);
+const inChromium = suite('tests', ['browser', 'quota']);
+const cluster = suite('tests', ['cluster']);
+const inContainers = suite('tests', ['containers']);
 
 /** For the default stages, with `npm ci` and the build. `check` runs alongside `package`. */
 export const DEFAULT_BUDGET = 1200;
@@ -55,15 +55,15 @@ export const DEFAULT = {
     about: 'the linters, also of the workflow and of the gate; formats, types and unused code',
     budget: 200,
     covers: ['.github/', '.oxfmtrc.json', '.oxlintrc.json', 'knip.json'],
-    needs: ['nodes', 'use_linters'],
+    needs: ['use_linters'],
     steps: [
       'fast_compilers',
       'step actionlint',
       'step shellcheck .ci/run',
-      'on_newest step npm run -s lint',
-      'on_newest step npm run -s format -- --check',
-      'on_newest step npm run -s typecheck',
-      'on_newest step npx knip',
+      'step npm run -s lint',
+      'step npm run -s format -- --check',
+      'step npm run -s typecheck',
+      'step npx knip',
     ],
   },
   package: {
@@ -78,9 +78,9 @@ export const DEFAULT = {
     ],
   },
   quick: {
-    about: 'npm start and npm test on the oldest Node',
+    about: 'npm start and npm test',
     budget: 200,
-    steps: ['on_oldest step npm start', npmTest('test/', 'cli/')],
+    steps: ['step npm start', npmTest('test/', 'cli/')],
   },
   manual: {
     about: 'the programs of the manual, and the tests of the public types',
@@ -102,14 +102,13 @@ export const DEFAULT = {
   models: {
     about: 'every model, with seeds that reach its rare cases; crashes on simulated disks',
     budget: 390,
-    needs: ['compiler'],
     // Each has one long file, which would leave a core idle.
     steps: [[structures('test/random/crashes/'), modelsWithFewSeeds('test/random/model/')]],
   },
   deployments: {
     about: 'scenarios, golden files, killed processes, a page in Chromium, real Raft, a supervised deploy',
     budget: 240,
-    needs: ['compiler', 'postgres', 's3_server', 'chromium', 'debian openssl', 'use_go'],
+    needs: ['postgres', 's3_server', 'chromium', 'debian openssl', 'use_go'],
     steps: [
       'pack',
       integration(
@@ -135,7 +134,7 @@ export const SUBJECTS = {
     about: 'data structures against simple models, and the comparisons with go-memdb and SQLite',
     budget: 300,
     covers: ['src/query/', 'test/random/differential/', 'test/random/structures/'],
-    needs: ['compiler', 'use_go'],
+    needs: ['use_go'],
     steps: [
       slow('test/unit/engine/', 'test/unit/txn/', 'test/unit/platform/', 'test/random/property/engine/'),
       structures('test/random/structures/'),
@@ -162,10 +161,10 @@ export const SUBJECTS = {
         'test/unit/repository/completions.',
       ),
       // The parts that generate code, and those that read and write bytes. The stage `hosts` runs the rest.
-      `on_newest tests csp test/{unit,random/property}/codecs/{avro,json,shapes,values}/ test/unit/core/core-store \
+      `tests csp test/{unit,random/property}/codecs/{avro,json,shapes,values}/ test/unit/core/core-store \
         test/unit/{codecs/standard-schema/compile-zod,query/group-keys} \
         test/random/property/{codecs/generated-code,features/snapshots/ordered-rows,query/queries,store/selective-reads}`,
-      `on_newest tests browser test/{unit,random/property}/codecs/{avro,bytes,json,keys,values}/ \
+      `tests browser test/{unit,random/property}/codecs/{avro,bytes,json,keys,values}/ \
         test/random/property/{features/snapshots/snapshot,store/durable-store}`,
     ],
   },
@@ -203,8 +202,7 @@ export const SUBJECTS = {
         'test/random/crashes/storage/file/file-log-crash.',
         'test/random/crashes/storage/backups/interrupted-updates.',
       ),
-      integration('test/integration/storage/', 'test/integration/log/'),
-      suite('on_newest tests', ['sqlite'])('test/integration/sqlite/'), // the oldest Node lacks node:sqlite
+      integration('test/integration/storage/', 'test/integration/log/', 'test/integration/sqlite/'),
     ],
   },
   tenants: {
@@ -295,16 +293,6 @@ export const SUBJECTS = {
       ),
     ],
   },
-  newest: {
-    about: "npm start and the tests of Node's APIs on the newest Node",
-    budget: 60,
-    covers: ['src/codecs/bytes/', 'src/storage/file/', 'src/web/server/node/'],
-    // What depends on the version of Node. The stage `hosts` runs the rest.
-    steps: [
-      'on_newest step npm start',
-      'on_newest counted test -s -- test/unit/{platform,codecs/bytes,storage/file,web/server/node}/',
-    ],
-  },
   examples: {
     about: 'the examples and the web tutorial',
     budget: 300,
@@ -313,57 +301,44 @@ export const SUBJECTS = {
     steps: [
       slow('test/unit/examples/', 'test/unit/bench/', 'test/unit/docs/'),
       integration('test/integration/examples/', 'test/integration/bench/'),
-      'on_newest step npm run -s example:helpdesk',
-      'on_newest step npm run -s example:raft',
-      'on_newest step npm run -s example:cluster',
-      'on_newest step npm run -s example:cluster postgres',
+      'step npm run -s example:helpdesk',
+      'step npm run -s example:raft',
+      'step npm run -s example:cluster',
+      'step npm run -s example:cluster postgres',
     ],
   },
   seeds: {
     about: 'the usual seeds of the models that the stage models runs with fewer',
     budget: 150,
     covers: ['src/features/', 'src/fsm/', 'src/projections/', 'src/tenants/', 'test/random/model/'],
-    needs: ['compiler'],
     // The models that call `seedCount`. The others need all their seeds to reach their rare cases, or have few.
-    steps: ['on_newest tests model test/random/model/{chains,nodes,releases,writers}/'],
+    steps: ['tests model test/random/model/{chains,nodes,releases,writers}/'],
   },
 };
 
 /** Other hosts and tools, and the previous release. */
 export const NIGHTLY = {
-  oldest: {
-    about: 'the integration and cluster tests on the oldest Node',
-    needs: ['servers', 'chromium', 'use_compose'],
-    steps: [
-      'pack',
-      `MEMOIR_BROWSER=Chromium on_oldest tests integration --project reloading ${WAITING}`,
-      'on_oldest tests differential',
-      'on_oldest tests cluster',
-    ],
-  },
   hosts: {
-    about: 'Firefox and WebKit; npm test on the newest Node, slow on the oldest; all of csp and browser',
+    about: 'Firefox and WebKit; all of csp and browser',
     needs: ['browsers'],
     steps: [
       suite('tests', ['webdriver'])('test/integration/browsers/'),
       'tests integration examples/tutorial',
       'tests csp',
       'tests browser test/{unit,random/property}/',
-      'on_oldest tests slow --project isolated',
-      'on_newest counted test -s --',
     ],
   },
   tools: {
     about: 'the whole smoke test, with Jest, Bun, Deno, npm and pnpm; Next.js; a release; publint and attw',
     covers: ['scripts/release/'],
-    needs: ['nodes', 'chromium', 'debian openssl', 'use_go'],
+    needs: ['chromium', 'debian openssl', 'use_go'],
     steps: [
       'pack',
-      'on_oldest step env MEMOIR_NEWEST_NODE="$TOOLS/node-$NEWEST_NODE/bin/node" npm run -s smoke -- "$tarball"',
+      'step npm run -s smoke -- "$tarball"',
       suite('tests', ['nextjs'])('test/package/nextjs/'),
-      'on_newest step npm run -s release',
-      suite('on_newest tests', ['release'])('test/package/release/'),
-      'on_newest step npm run -s check:package',
+      'step npm run -s release',
+      suite('tests', ['release'])('test/package/release/'),
+      'step npm run -s check:package',
     ],
   },
   windows: {
@@ -385,21 +360,21 @@ export const NIGHTLY = {
       'smoke_bench soak',
       'smoke_bench sizes',
       `for module in $(git ls-files '*/go.mod' ':!raftd'); do check_go "$(dirname "$module")"; done`,
-      'on_newest smoke_bench', // for better-sqlite3
-      'on_newest smoke_bench peers --lockstep',
+      'smoke_bench',
+      'smoke_bench peers --lockstep',
     ],
   },
   kafka: {
     about: "the Kafka recipe, on a broker and Debezium's JDBC sink from Maven Central",
     covers: ['test/integration/kafka/'],
     needs: ['debian default-jre-headless maven kcat postgresql'],
-    steps: [suite('on_newest tests', ['kafka'])('test/integration/kafka/')], // the client needs that Node
+    steps: [suite('tests', ['kafka'])('test/integration/kafka/')],
   },
   databases: {
     about: 'the scenarios and the fault tests on etcd 3.7 and NATS 2.15, which it builds from their Go modules',
     needs: ['servers', 'use_newest_databases'],
     steps: [
-      `MEMOIR_SCENARIOS=databases on_newest tests integration ${WAITING} \
+      `MEMOIR_SCENARIOS=databases tests integration ${WAITING} \
         test/integration/storage/{etcd/,jetstream/,restored-database,slow-link} \
         test/integration/store/{shared-store,failed-rebuilds} test/integration/scenarios/scenarios \
         test/integration/features/{consumers/leased-consumers,subscriptions/jetstream-recipe}`,
@@ -411,8 +386,8 @@ export const NIGHTLY = {
     needs: ['servers'],
     steps: [
       'pack',
-      suite('on_newest tests', ['previous'])('test/compatibility/previous-release/'),
-      suite('on_newest tests', ['mixed'])('test/compatibility/previous-release/mixed/'),
+      suite('tests', ['previous'])('test/compatibility/previous-release/'),
+      suite('tests', ['mixed'])('test/compatibility/previous-release/mixed/'),
     ],
   },
 };

@@ -32,7 +32,7 @@ export default defineConfig({
     ssr: 'src/memoir.ts',
     outDir: '../dist/cli',
     emptyOutDir: true,
-    target: 'node20',
+    target: 'node26',
     minify: false,
     license: { fileName: 'licenses.md' },
     rolldownOptions: { external: /^memoir(\/|$)/, output: { chunkFileNames: '[name]-[hash].js' } },

@@ -100,4 +100,4 @@ if (node.status().leader !== leader)
   throw new Error(`the leader was replaced: ${JSON.stringify({ activation, rebuild })}`);
 await together({ isLeader: leader === id, activation, rebuild } satisfies NodeFigures);
 await node.close();
-process.disconnect();
+process.disconnect!();

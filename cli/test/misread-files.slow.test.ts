@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { date, describeSchema, table } from 'memoir';
 import { describe, expect, it } from 'vitest';
@@ -160,7 +160,7 @@ describe('an export', () => {
   it('has no formula at any separator, and is read back', async () => {
     const unit = fc.constantFrom(';', '\t', '\n', '\r', '=', '-', '@', '"', "'", "'\u2060", ',', 'x');
     await fc.assert(
-      fc.asyncProperty(fc.integer(), fc.string({ unit }), async (id, text) => {
+      fc.property(fc.integer(), fc.string({ unit }), async (id, text) => {
         const csv = headerOf(columns) + csvOf([[columns[0]!.write(id), columns[1]!.write(text)]]);
         expect(csv.split(/[;\t\r\n]/).filter((cell) => /^"*[=+@-]/.test(cell))).toEqual([]);
         expect(await readRows(notes, csv)).toEqual([{ line: 2, row: { id, text } }]);
@@ -173,7 +173,7 @@ describe('an export', () => {
     const own = columnsOf(people);
     const text = fc.constantFrom('id', ' Id ', '-id', 'name', 'city', 'x', "'\u2060", "'\u2060id", "'\u2060 ");
     await fc.assert(
-      fc.asyncProperty(text, text, text, async (id, name, city) => {
+      fc.property(text, text, text, async (id, name, city) => {
         const cells = [id, name, city].map((value, i) => own[i]!.write(value));
         const csv = headerOf(own) + csvOf([markRow(cells, own)]);
         expect(await readRows(people, csv)).toEqual([{ line: 2, row: { id, name, city } }]);

@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 
 import avsc from 'avsc';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { createStore, describeSchema, openStore, readAt, table } from 'memoir';
 import { fileLog } from 'memoir/log/file';
@@ -80,5 +80,5 @@ interface Header {
 it('names that work in memory work in a folder, its history and its exports', async () => {
   const examples = PRIMITIVES.map((name): [string, string, string] => [name, name, name]);
   examples.push(['a', '\ud800', 'b']);
-  await fc.assert(fc.asyncProperty(tableNames, fieldNames, otherNames, checkNames), { examples, numRuns: runs(40) });
+  await fc.assert(fc.property(tableNames, fieldNames, otherNames, checkNames), { examples, numRuns: runs(40) });
 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { createStore, describeSchema, MemoirError, table } from 'memoir';
 import { equalPlain } from 'memoir/internal';
@@ -84,7 +84,7 @@ async function checkAvro(schema: TableSchema, stored: readonly Row[]): Promise<v
 
 it('import reads what export wrote, for any table and any values', async () => {
   await fc.assert(
-    fc.asyncProperty(tables, async ({ codec, values }) => {
+    fc.property(tables, async ({ codec, values }) => {
       const definitions = { tables: { all: tableOf(codec) } };
       const schema = parseSchema(describeSchema(definitions)).tables[0]!;
       using store = createStore(definitions);

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { openStore } from 'memoir';
 import { equalPlain } from 'memoir/internal';
 import { fileLog } from 'memoir/log/file';
@@ -70,8 +70,9 @@ it('every value survives an export and an import, in each format', async () => {
   const dir = testFolder();
   const open = (name: string) => openStore({ tables, log: fileLog({ dir: join(dir, name) }) });
   const source = await open('data');
+  const sample = await fc.sample(rows, { numRuns: 100, seed: 1 });
   await source.transact((tx) => {
-    for (const row of fc.sample(rows, { numRuns: 100, seed: 1 })) tx.all.insert(row as never);
+    for (const row of sample) tx.all.insert(row as never);
     for (const [b, a] of HURTFUL.entries()) tx.pairs.insert({ a, b });
   });
   for (const format of ['csv', 'ndjson', 'json']) {
@@ -93,9 +94,9 @@ it('every value survives an export and an import, in each format', async () => {
   await source.close();
 });
 
-it('escapes text that a spreadsheet would run as a formula, and the escaping is reversible', () => {
+it('escapes text that a spreadsheet would run as a formula, and the escaping is reversible', async () => {
   for (const text of ['=1', '+1', '-1', '@x', "'=1", '\tx']) expect(mark(text)).toBe(`'${text}`);
   expect(mark("it's")).toBe("it's");
   expect(mark('\t=1;@x')).toBe("'\t'\u2060=1;'\u2060@x");
-  fc.assert(fc.property(texts, (text) => unmark(mark(text)) === text));
+  await fc.assert(fc.property(texts, (text) => unmark(mark(text)) === text));
 });

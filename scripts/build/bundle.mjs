@@ -61,7 +61,7 @@ await build({
   build: {
     ssr: true,
     emptyOutDir: false,
-    target: 'es2022',
+    target: 'esnext',
     minify: false,
     sourcemap: true,
     license: { fileName: 'licenses.md' },

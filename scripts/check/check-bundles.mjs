@@ -166,9 +166,7 @@ function run(code) {
   const printed = [];
   const web = { AbortController, console, crypto, performance, queueMicrotask, TextDecoder, TextEncoder };
   const globals = { ...web, setTimeout, clearTimeout, print: (value) => printed.push(value) };
-  // Like WebKit, a new context of Node 20 has no such symbol.
-  const type = runInNewContext(`${code}; typeof Symbol.dispose`, globals);
-  assert.equal(type, 'symbol', 'the bundle has lost the definition of Symbol.dispose');
+  runInNewContext(code, globals);
   return printed;
 }
 

@@ -101,7 +101,7 @@ for (const [, path] of (await entered.text()).matchAll(/(?:src|href)="([^"]+)"/g
 await page.close();
 `;
 // It uses definitions and classes of one entry in others, and finds a file of the package by its path.
-const MACHINE = `import fc from 'fast-check';
+const MACHINE = `import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { MemoirError, table } from 'memoir';
 import { commandOn } from 'memoir/commands';
@@ -253,7 +253,7 @@ function checkBundle() {
   });
   check('it has the licenses of bundled libraries, and of the code within the SQL parser', () => {
     const credits = {
-      'dist/licenses.md': ['avsc', '@noble/hashes', '@scure/base'],
+      'dist/licenses.md': ['avsc', '@noble/hashes'],
       'dist/cli/licenses.md': ['string-width', 'libpg-query', 'libpg_query', 'PostgreSQL'],
     };
     for (const [file, names] of Object.entries(credits)) {

@@ -51,9 +51,8 @@ export interface CoreOptions<S extends Tables> extends Partial<Limits> {
    * `development` adds checks that `production` omits. Rows with accessors or symbol keys are refused. A projection's
    * fold that uses the clock, random numbers or timers throws `ImpureFold`; see `purely`. Default: `development`.
    *
-   * In both modes, stored rows are frozen at any depth, and the setters of their Dates throw a `TypeError`. On Node 20,
-   * `assert.deepStrictEqual` finds such a Date unequal to an ordinary one: compare `structuredClone(row)`. Pass such a
-   * copy to seroval and Cap'n Web, too, which refuse to serialize a stored Date.
+   * In both modes, stored rows are frozen at any depth, and the setters of their Dates throw a `TypeError`. seroval and
+   * Cap'n Web refuse to serialize such a Date, so pass them `structuredClone(row)`.
    *
    * The bytes in rows that you read are copies. The other parts of a batch, such as the event that a fold gets, are
    * frozen in `development`, and copies in `production`.

@@ -6,6 +6,7 @@ import { DEFAULT_KEEP, keepOptionError, type Keep } from '../log/retention/reten
 import { detached } from '../platform/async/async-context.js';
 import { invalidDefinition as invalid, refuseUnknownOptions, show } from '../platform/errors.js';
 import { platform } from '../platform/platform.js';
+import { checkRuntime } from '../platform/runtime/check-runtime.js';
 import { ignoreRejection, isThenable } from '../platform/async/promises.js';
 import { warnOnce, type Warnings } from '../platform/warnings.js';
 import type { HistorySettings } from '../engine/history/retention.js';
@@ -62,8 +63,9 @@ export function refuseLog(options: unknown): void {
     throw invalid('log', "unknown option of a store in memory: use `await openStore({ tables, log })` from 'memoir'");
 }
 
-/** Checks the options other than `tables`, and fills in defaults. @throws `DefinitionInvalid` */
+/** Checks the options other than `tables`, and fills in defaults. @throws `DefinitionInvalid`, `RuntimeUnsupported` */
 export function coreSettings(options: CoreOptions<Tables>, rules = CURRENT_RULES): Omit<StoreSettings, 'definitions'> {
+  checkRuntime();
   const { keep = DEFAULT_KEEP } = options;
   const mode = choiceOrDefault('mode', options.mode, ['development', 'production']);
   checkKeep(keep);

@@ -2,7 +2,6 @@
 export { systemChangesLast, systemTable } from '../codecs/schema/table-roles.js';
 export { dereference, namedShapes } from '../codecs/shapes/named-shapes.js';
 export { equalPlain } from '../codecs/values/equality.js';
-export { parseJson } from '../codecs/values/parse-json.js';
 export { DEPTH_MAX } from '../codecs/values/traversal-limits.js';
 export { rebuiltBy } from '../projections/building/projection-versions.js';
 export type { ListedRelease } from '../codecs/schema-history/listed-release.js';

@@ -1,5 +1,4 @@
 import { hash128 } from '../codecs/bytes/hash128.js';
-import { toHex } from '../codecs/bytes/hex.js';
 
 /** The digits that a log keeps after a crash, of the 32 that a generated lineage has. */
 const KEPT_DIGITS = 16;
@@ -54,5 +53,5 @@ export function rootOf(lineage: string): string {
 }
 
 function digestOf(text: string): string {
-  return toHex(hash128(new TextEncoder().encode(text)));
+  return hash128(new TextEncoder().encode(text)).toHex();
 }

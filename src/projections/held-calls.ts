@@ -2,7 +2,6 @@
 export class HeldCalls {
   /** The projection that is being repaired. */
   projection: string | undefined;
-  /** Undefined at first, because a promise would keep the async context that opened the store alive (up to Node 22). */
   #ended: Promise<unknown> | undefined;
   #waiting = 0;
 

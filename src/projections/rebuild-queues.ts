@@ -7,7 +7,6 @@
 // - That timeout limits only the wait. An attempt that has begun ends with its own outcome.
 
 import { Cancellation, onAbort, type Abort } from '../platform/async/abort.js';
-import { deferred } from '../platform/async/promises.js';
 import { MemoirError } from '../platform/errors.js';
 import { startTimer } from '../platform/platform.js';
 import { staleProjectionOf } from './past/refusals.js';
@@ -76,7 +75,7 @@ export class RebuildQueues {
 
   async #runInTurn<A>(caller: string, attempt: Attempt<A>, { signal, timeoutMs = TIMEOUT_MS }: WaitLimits): Promise<A> {
     const deadline = new Cancellation();
-    const { promise: turn, resolve: wake } = deferred();
+    const { promise: turn, resolve: wake } = Promise.withResolvers<void>();
     const queue = this.#queues.get(caller) ?? new Set();
     this.#queues.set(caller, queue.add(wake));
     const endTurn = (): void => {

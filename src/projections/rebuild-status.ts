@@ -4,7 +4,6 @@ import type { HistoryStamp } from '../log/history/history-stamp.js';
 import type { Listener } from '../log/memory/feed.js';
 import { onAbort, type Abort } from '../platform/async/abort.js';
 import { detached } from '../platform/async/async-context.js';
-import { deferred } from '../platform/async/promises.js';
 import { messageOf } from '../platform/error-message.js';
 import { MemoirError } from '../platform/errors.js';
 import { errorWithHint } from '../platform/hints.js';
@@ -212,7 +211,7 @@ export class RebuildStatus implements Listener {
   }
 
   async #nextUpdate(signal: Abort | undefined): Promise<void> {
-    const { promise, resolve } = deferred();
+    const { promise, resolve } = Promise.withResolvers<void>();
     const stopListening = onAbort(signal, resolve);
     this.#waiters.add(resolve);
     await promise;

@@ -1,4 +1,3 @@
-import { parseJson } from '../codecs/values/parse-json.js';
 import { sharedWeakMap } from '../platform/runtime/copies.js';
 import { runStepsNow, type Steps } from '../platform/async/steps.js';
 import type { Row } from '../codecs/definitions/index-definition.js';
@@ -55,7 +54,7 @@ export function selectionOf(query: object): Selection | undefined {
 
 /** The members of a query or a template that show it as data. */
 export function dataMembers(checked: unknown): Pick<Query, 'data' | 'key' | 'toJSON'> {
-  const data = parseJson(JSON.stringify(checked)) as QueryData;
+  const data = JSON.parse(JSON.stringify(checked)) as QueryData;
   freezePlain(data);
   return { data, key: plainToJson(data), toJSON: () => data };
 }

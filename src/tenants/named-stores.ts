@@ -56,12 +56,8 @@ export class NamedStores implements Stores<HostedStore>, HasHosting {
   async use<A>(name: string, work: (store: HostedStore) => A, options?: UseOptions): Promise<Awaited<A>> {
     if (typeof work !== 'function')
       throw new MemoirError('OptionInvalid', `use needs a function of the store, got ${show(work)}`);
-    const hold = await this.hold(name, options);
-    try {
-      return await work(hold.store);
-    } finally {
-      hold.release();
-    }
+    using hold = await this.hold(name, options);
+    return await work(hold.store);
   }
 
   async hold(name: string, options: UseOptions = {}): Promise<Hold> {

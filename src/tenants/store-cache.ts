@@ -1,5 +1,4 @@
 import { MemoirError, show } from '../platform/errors.js';
-import { getOrInsert } from '../platform/collections/maps.js';
 import { platform } from '../platform/platform.js';
 import type { Catalog } from './catalog.js';
 import type { HostedStore } from './hosting.js';
@@ -59,7 +58,7 @@ export class StoreCache {
   }
 
   slot(name: string): StoreSlot {
-    return getOrInsert(this.#slots, name, () => new StoreSlot(name, this.#slotParts));
+    return this.#slots.getOrInsertComputed(name, () => new StoreSlot(name, this.#slotParts));
   }
 
   find(name: string): StoreSlot | undefined {

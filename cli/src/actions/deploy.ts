@@ -4,8 +4,6 @@ import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 
-import { parseJson } from 'memoir/internal';
-
 import { EXIT, Failure } from '../failure.js';
 import type { Terminal } from '../output/terminal.js';
 import { outliveOutput } from '../supervisor/closed-output.js';
@@ -57,7 +55,7 @@ async function deploy(socket: Socket, request: DeployRequest, signal: AbortSigna
 async function* messagesFrom(socket: Socket): AsyncGenerator<DeployMessage> {
   socket.on('error', () => {});
   try {
-    for await (const line of createInterface(socket)) yield parseJson(line) as DeployMessage;
+    for await (const line of createInterface(socket)) yield JSON.parse(line) as DeployMessage;
   } catch (error) {
     if (!socket.destroyed) throw error;
   }

@@ -11,7 +11,6 @@ import {
 import { dirname, join } from 'node:path';
 
 import { messageOf } from 'memoir';
-import { parseJson } from 'memoir/internal';
 
 import memoirManifest from '../../../package.json' with { type: 'json' };
 import { EXIT, Failure } from '../failure.js';
@@ -79,7 +78,7 @@ function readManifest(path: string): { readonly manifest: Manifest; readonly ori
   let manifest: Manifest | null;
   try {
     // Trimming also removes a byte order mark.
-    manifest = parseJson(original.trim()) as Manifest | null;
+    manifest = JSON.parse(original.trim()) as Manifest | null;
   } catch (error) {
     throw new Failure(EXIT.usage, `${path} is not valid JSON: ${messageOf(error)}`);
   }

@@ -1,5 +1,4 @@
 import { messageOf } from 'memoir';
-import { parseJson } from 'memoir/internal';
 import { ByteReader, LONG_BYTES_MAX, MAGIC, schemaReader, SYNC_BYTES, ValueError } from 'memoir/internal/avro';
 
 import { EXIT, Failure } from '../failure.js';
@@ -49,7 +48,7 @@ async function readHeader(stream: ByteStream, name: string): Promise<Header> {
   const schema = metadata.get('avro.schema');
   if (schema === undefined) throw refusal('has no Avro schema');
   try {
-    return { read: schemaReader(parseJson(schema)), compression, sync };
+    return { read: schemaReader(JSON.parse(schema)), compression, sync };
   } catch (error) {
     throw refusal(`has an invalid Avro schema: ${messageOf(error)}`);
   }

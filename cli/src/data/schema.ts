@@ -1,5 +1,5 @@
 import type { ByteCodec } from 'memoir';
-import { dereference, namedShapes, parseJson } from 'memoir/internal';
+import { dereference, namedShapes } from 'memoir/internal';
 
 /** The structure of stored values; docs/internals/format.md describes each kind. */
 export type Shape = Parameters<ByteCodec['coder']>[0];
@@ -27,7 +27,7 @@ export interface StoreSchema {
 
 /** Parses the text of `describeSchema`, or of a file's header. */
 export function parseSchema(text: string): StoreSchema {
-  const data = parseJson(text) as readonly TableSchema[] | StoreSchema;
+  const data = JSON.parse(text) as readonly TableSchema[] | StoreSchema;
   return 'tables' in data ? data : { tables: data, events: [] };
 }
 

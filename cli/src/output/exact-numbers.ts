@@ -1,5 +1,3 @@
-import { parseJson } from 'memoir/internal';
-
 const DECIMAL = /^[+-]?(\d*)\.?(\d*)(?:e([+-]?\d+))?$/i;
 
 /** Any decimal number of up to 15 digits survives as a double (IEEE 754), if it has no large exponent. */
@@ -42,12 +40,14 @@ export class LongNumber {
   }
 }
 
-/** Like `parseJson`, but returns long numbers as `LongNumber`. */
+/** Like `JSON.parse`, but returns long numbers as `LongNumber`. */
 export function parseExactJson(text: string): unknown {
-  return parseJson(text, MAY_BE_ROUNDED.test(text) ? readExactly : undefined);
+  return JSON.parse(text, MAY_BE_ROUNDED.test(text) ? readExactly : undefined);
 }
 
-function readExactly(text: string): number | LongNumber {
-  const number = Number(text);
-  return Math.abs(number) >= 2 ** 53 || !keepsItsDigits(text) ? new LongNumber(text) : number;
+/** A reviver. For a number, `JSON.parse` passes the text that it has read as `source`. */
+function readExactly(_name: string, value: unknown, context?: { readonly source: string }): unknown {
+  if (typeof value !== 'number') return value;
+  const { source } = context!;
+  return Math.abs(value) >= 2 ** 53 || !keepsItsDigits(source) ? new LongNumber(source) : value;
 }

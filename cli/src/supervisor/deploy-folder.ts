@@ -11,7 +11,7 @@ import { messageOf } from 'memoir';
 
 import { EXIT, Failure } from '../failure.js';
 
-/** `sun_path` has 104 bytes on macOS, with a final zero. Node 20 silently truncates a longer path. */
+/** `sun_path` has 104 bytes on macOS, with a final zero. */
 const SOCKET_PATH_BYTES_MAX = 103;
 
 export class DeployFolder {

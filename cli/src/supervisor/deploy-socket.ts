@@ -7,8 +7,6 @@ import { rmSync } from 'node:fs';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 
-import { parseJson } from 'memoir/internal';
-
 import { EXIT, Failure, type ExitCode } from '../failure.js';
 import type { DeployRequest, Supervisor } from './supervisor.js';
 
@@ -56,7 +54,7 @@ async function runDeploy(socket: Socket, supervisor: Supervisor): Promise<void> 
     console.error(text);
     socket.write(lineOf({ kind: 'progress', text }));
   };
-  await supervisor.deploy(parseJson(line) as DeployRequest, report, cancelled.signal);
+  await supervisor.deploy(JSON.parse(line) as DeployRequest, report, cancelled.signal);
 }
 
 function lineOf(message: DeployMessage): string {

@@ -33,15 +33,10 @@ export function sendBody(request: IncomingMessage, body: Buffer, outgoing: Clien
   outgoing.end(body);
 }
 
-/** Passes on an answer with a status of 1xx. Node 20 has no method that writes any such answer. */
+/** Passes on an answer with a status of 1xx. */
 export function relayInterim(interim: InformationEvent, response: ServerResponse): void {
   if (response.req.httpVersion === '1.0') return; // see RFC 9110, section 15.2
-  const lines = fieldsOf(interim.rawHeaders).map(([name, value]) => `${name}: ${value}\r\n`);
-  const head = `HTTP/1.1 ${interim.statusCode} ${interim.statusMessage}\r\n${lines.join('')}\r\n`;
-  const write = () => response.socket!.write(head, 'latin1');
-  // The response to a pipelined request gets the socket when the earlier ones have ended.
-  if (response.socket === null) response.once('socket', write);
-  else write();
+  response.writeInformation(interim.statusCode, interim.rawHeaders);
 }
 
 /**

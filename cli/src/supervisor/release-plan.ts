@@ -5,8 +5,6 @@ import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 
-import { parseJson } from 'memoir/internal';
-
 import { EXIT, Failure, type ExitCode } from '../failure.js';
 import { nodeFlags, type Report } from './release-process.js';
 
@@ -27,7 +25,7 @@ export async function checkPlan(
   { dataDir, report, signal }: { readonly dataDir: string; readonly report: Report; readonly signal: AbortSignal },
 ): Promise<void> {
   const manifest = createRequire(definitions).resolve('memoir/package.json');
-  const { bin } = parseJson(readFileSync(manifest, 'utf8')) as { bin: { memoir: string } };
+  const { bin } = JSON.parse(readFileSync(manifest, 'utf8')) as { bin: { memoir: string } };
   const command = [join(dirname(manifest), bin.memoir), 'plan', dataDir, '--definitions', definitions];
   const flags = ['--check-projections'];
   if (requireSafe) flags.push('--require-safe');

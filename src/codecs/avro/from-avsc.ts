@@ -1,6 +1,5 @@
 import { checkFlag, checkOptions, MemoirError } from '../../platform/errors.js';
 import { fromAvroName } from '../shapes/avro-names.js';
-import { parseJson } from '../values/parse-json.js';
 import { isPlainObject } from '../values/plain-data.js';
 import { plainFromJson } from '../values/plain-json.js';
 import { fromSymbol, isOurs } from './avro-schema.js';
@@ -118,7 +117,7 @@ function restore(given: unknown, schema: unknown, names: Names): unknown {
     );
   if (part.type === 'long' && typeof value === 'number' && Math.abs(value) >= 2 ** 52)
     throw refusal('needs a custom long type of avsc for integers from 2^52, which avsc decodes inexactly');
-  if (part.memoir === 'plain') return plainFromJson(parseJson(value as string));
+  if (part.memoir === 'plain') return plainFromJson(JSON.parse(value as string));
   if (part.memoir === 'bigint') return BigInt(value as number);
   if (part.type === 'long') return part.logicalType === undefined ? Number(value) : new Date(Number(value));
   if (part.type === 'enum') return fromSymbol(value as string);

@@ -1,11 +1,9 @@
-import { base64urlnopad } from '@scure/base';
-
 import { MemoirError, show } from '../../platform/errors.js';
 import { isStackFull } from '../../platform/runtime/stack-guard.js';
 
 /** Encodes bytes as base64url (RFC 4648, section 5) without padding, for URLs, headers and file names. */
 export function toBase64Url(bytes: Uint8Array): string {
-  return base64urlnopad.encode(bytes);
+  return bytes.toBase64({ alphabet: 'base64url', omitPadding: true });
 }
 
 /**
@@ -22,7 +20,9 @@ export function fromBase64Url(text: string): Uint8Array {
 /** Like `fromBase64Url`, but returns undefined for malformed text. */
 export function readBase64Url(text: string): Uint8Array | undefined {
   try {
-    return base64urlnopad.decode(text);
+    const bytes = Uint8Array.fromBase64(text, { alphabet: 'base64url' });
+    // The decoder accepts spaces, padding and non-zero unused bits, so several texts would give the same bytes.
+    return toBase64Url(bytes) === text ? bytes : undefined;
   } catch (error) {
     if (isStackFull(error)) throw error;
     return undefined;

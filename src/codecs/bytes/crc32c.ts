@@ -1,3 +1,4 @@
+import { fromNode } from '../../platform/runtime/heap-limits.js';
 import { int32At } from './byte-reader.js';
 
 /** The polynomial of CRC-32C (Castagnoli), reflected, as in RFC 3720. */
@@ -11,6 +12,16 @@ const TABLES = tables();
 
 /** For fewer bytes, creating a `DataView` takes longer than it saves. */
 const VIEW_BYTES_MIN = 512;
+
+type NativeCrc = (bytes: Uint8Array, seed: number) => number;
+
+/** Node has this function from 26.15 on. Browsers, Bun and Deno lack it, and use the tables. */
+const nativeCrc = /* @__PURE__ */ fromNode(
+  (node) => (node.getBuiltinModule('node:zlib') as { readonly crc32c?: NativeCrc }).crc32c,
+);
+
+/** For fewer bytes, the call of native code takes longer than it saves. */
+const NATIVE_BYTES_MIN = 192;
 
 function tables(): Int32Array {
   const table = new Int32Array(16 * 256);
@@ -28,6 +39,7 @@ function tables(): Int32Array {
  * `seed`.
  */
 export function crc32c(bytes: Uint8Array, from = 0, to = bytes.length, seed = 0): number {
+  if (nativeCrc !== undefined && to - from >= NATIVE_BYTES_MIN) return nativeCrc(bytes.subarray(from, to), seed >>> 0);
   const whole = from + ((to - from) & ~15);
   let crc =
     whole - from < VIEW_BYTES_MIN
@@ -39,6 +51,8 @@ export function crc32c(bytes: Uint8Array, from = 0, to = bytes.length, seed = 0)
 
 /** Like `crc32c`, but faster for many short ranges of one buffer. */
 export function crc32cInView(view: DataView, from: number, to: number): number {
+  if (nativeCrc !== undefined && to - from >= NATIVE_BYTES_MIN)
+    return nativeCrc(new Uint8Array(view.buffer, view.byteOffset + from, to - from), 0);
   let at = from + ((to - from) & ~15);
   let crc = steps(view, from, at, ~0);
   for (; at + 4 <= to; at += 4) crc = ofWord(crc ^ view.getInt32(at, true), 0x300);

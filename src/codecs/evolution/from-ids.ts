@@ -1,5 +1,4 @@
 import { showOutline } from '../../platform/errors.js';
-import { getOrInsert } from '../../platform/collections/maps.js';
 import { ValueError } from '../bytes/value-error.js';
 import type { Row } from '../definitions/index-definition.js';
 import type { ResolvedDefinition } from '../schema-history/resolved-definition.js';
@@ -8,7 +7,6 @@ import { findIdentity, type Identity } from '../schema-history/schema-history.js
 import { dereference } from '../shapes/named-shapes.js';
 import type { FieldShape, RecordShape, Shape, UnionShape } from '../shapes/shape.js';
 import { matchesShape } from '../shapes/union-branch.js';
-import { parseJson } from '../values/parse-json.js';
 import { cloneData, getOwn, isPlainObject, plainObjectClass, setOwn, toSmallInteger } from '../values/plain-data.js';
 import { plainFromJson, plainToJson } from '../values/plain-json.js';
 import { isOmitted, type UnknownValue } from './unknown-values.js';
@@ -118,7 +116,7 @@ class Converters {
   #recordAt(record: RecordShape, owner: FieldNode): Convert {
     const known = this.#records.get(owner) ?? new Map<RecordShape, Convert>();
     this.#records.set(owner, known);
-    return getOrInsert(known, record, () => this.#record(record, owner));
+    return known.getOrInsertComputed(record, () => this.#record(record, owner));
   }
 
   #record(record: RecordShape, owner: FieldNode): Convert {
@@ -246,7 +244,7 @@ function convertField(field: FieldPlan, object: Row, run: Run): unknown {
   const copied = valueOf(object, field.copied);
   if (copied !== undefined && !isOmitted(copied)) return convertAt(name, cloneData(copied), convert, run);
   if (field.defaultJson !== undefined) {
-    const converted = convertAt(name, plainFromJson(parseJson(field.defaultJson)), convert, run);
+    const converted = convertAt(name, plainFromJson(JSON.parse(field.defaultJson)), convert, run);
     if (converted !== MISMATCH) return converted;
   }
   if (optional || run.isLenient) return undefined;

@@ -1,4 +1,3 @@
-import { groupBy } from '../../platform/collections/maps.js';
 import { getOwn, isPlainObject } from '../values/plain-data.js';
 import { plainToJson } from '../values/plain-json.js';
 
@@ -17,8 +16,8 @@ export function matchItems(before: readonly unknown[], after: readonly unknown[]
   const old = new Set(before.keys());
   const added = new Set(after.keys());
   const pair = (keyOf: (item: unknown, index: number) => string, mustBeUnique: boolean): void => {
-    const targets = groupBy(added, (i) => keyOf(after[i], i));
-    for (const [key, sources] of groupBy(old, (i) => keyOf(before[i], i))) {
+    const targets = Map.groupBy(added, (i) => keyOf(after[i], i));
+    for (const [key, sources] of Map.groupBy(old, (i) => keyOf(before[i], i))) {
       const found = targets.get(key) ?? [];
       if (found.length === 0 || (mustBeUnique && (sources.length > 1 || found.length > 1))) continue;
       for (const [i, source] of sources.entries()) {
@@ -30,7 +29,7 @@ export function matchItems(before: readonly unknown[], after: readonly unknown[]
   };
   if (before.length === after.length) pair((item, index) => `${index} ${plainToJson(item)}`, true);
   pair(plainToJson, false);
-  const counts = groupBy(before.keys(), (i) => identifyingText(before[i]));
+  const counts = Map.groupBy(before.keys(), (i) => identifyingText(before[i]));
   const isShared = (item: unknown): boolean => (counts.get(identifyingText(item))?.length ?? 0) > 1;
   pair((item, index) => `${isShared(item) ? index : ''} ${identifyingText(item)}`, true);
   const addedKeys = new Set(Array.from(added, (i) => identifyingText(after[i])));

@@ -14,7 +14,6 @@ import type { RowSchema, StoreSchema, TableSchema } from '../schema/store-schema
 import type { CurrentRowSchema, CurrentSchema, CurrentTableSchema } from './current-schema.js';
 import { isTimersTable, withoutTimers } from '../schema/timers-schema.js';
 import { systemTable } from '../schema/table-roles.js';
-import { getOrInsert } from '../../platform/collections/maps.js';
 
 /** Keyed by the current schema first: stores share stored schemas, which must not keep any store alive. */
 const mappings = new WeakMap<CurrentSchema, WeakMap<StoreSchema, { version: number; mapping: SchemaMapping }>>();
@@ -45,7 +44,7 @@ export class SchemaMapping {
   static of(written: StoreSchema, current: CurrentSchema): SchemaMapping {
     current.releases?.learn(written);
     const version = current.releases?.version ?? 0;
-    const byWritten = getOrInsert(mappings, current, () => new WeakMap());
+    const byWritten = mappings.getOrInsertComputed(current, () => new WeakMap());
     const known = byWritten.get(written);
     if (known?.version === version) return known.mapping;
     const mapping = new SchemaMapping(written, current);

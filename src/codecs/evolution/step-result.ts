@@ -2,7 +2,6 @@
 // definition of each version, which may have renamed or removed some of them. So the fields of a result are found by
 // their identities, and the definitions only tell which of its objects are records and which are maps.
 
-import { getOrInsert } from '../../platform/collections/maps.js';
 import { allFieldNodes, type FieldNode } from '../schema-history/field-node.js';
 import { ResolvedDefinition } from '../schema-history/resolved-definition.js';
 import { nameOfId, type Identity } from '../schema-history/schema-history.js';
@@ -85,7 +84,7 @@ class ResultConverter {
   #visitFields(object: Record<string, unknown>, owner: Identity | undefined, records: readonly Place[]): void {
     const fields = new Map<Identity | undefined, Place[]>();
     for (const place of records.flatMap(fieldsAt))
-      getOrInsert(fields, place.definition.identityAt(place.node), () => []).push(place);
+      fields.getOrInsertComputed(place.definition.identityAt(place.node), () => []).push(place);
     for (const [name, id] of this.#ids.get(owner) ?? []) {
       const value = getOwn(object, name);
       Reflect.deleteProperty(object, name);
@@ -111,7 +110,7 @@ function idsByOwner({ ids, identity }: ResolvedDefinition): IdsByOwner {
       for (const id of field.ids) {
         const name = nameOfId(id);
         if (id !== (ids[`${path}.${name}`] ?? name)) continue;
-        if (id !== name) getOrInsert(byOwner, owner, () => new Map()).set(name, id);
+        if (id !== name) byOwner.getOrInsertComputed(owner, () => new Map()).set(name, id);
         collect(field, `${path}.${name}`);
       }
     }

@@ -2,7 +2,6 @@ import type { ByteCodec, RowCoder, RowReader } from '../schema/byte-codec.js';
 import type { ByteReader } from '../bytes/byte-reader.js';
 import type { ByteWriter } from '../bytes/byte-writer.js';
 import { ValueError } from '../bytes/value-error.js';
-import { parseJson } from '../values/parse-json.js';
 import { jsonReader, type FromJson } from './json-reader.js';
 import { jsonAndCanonicalWriter, jsonWriter } from './json-writer.js';
 import { writeCanonical } from '../values/canonical-bytes.js';
@@ -53,7 +52,7 @@ function rowReader(read: FromJson): RowReader {
     const at = from.at;
     const text = from.string();
     try {
-      return read(parseJson(text));
+      return read(JSON.parse(text));
     } catch (error) {
       if (error instanceof ValueError) throw error;
       // Invalid JSON, or a stack overflow from deep nesting.

@@ -25,7 +25,6 @@
  */
 import { MemoirError, show } from '../../platform/errors.js';
 import { concatBytes } from '../bytes/byte-arrays.js';
-import { toHex } from '../bytes/hex.js';
 import { toKey, type Key, type KeyPart } from './key.js';
 
 export const TAG = {
@@ -203,7 +202,7 @@ function decodeMagnitude(source: Source, mask: 0 | 0xff): bigint {
   if (mask !== 0) invert(bytes, 0);
   if (bytes[0] === 0) throw malformed(source, 'a bigint begins with a zero byte');
   if (length === 0 && mask !== 0) throw malformed(source, 'a bigint below zero has no bytes');
-  const hex = toHex(bytes);
+  const hex = bytes.toHex();
   try {
     return BigInt(`0x0${hex}`);
   } catch (error) {

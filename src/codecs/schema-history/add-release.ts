@@ -1,12 +1,10 @@
 import { MemoirError } from '../../platform/errors.js';
 import { schemaText, type RowSchema, type StoreSchema } from '../schema/store-schema.js';
-import { parseJson } from '../values/parse-json.js';
 import { digestOf, schemaDigest } from './digests.js';
 import { dropNames } from './drop-names.js';
 import { defaultText, notesOf } from './field-notes.js';
 import { ReleaseRecorder, storedShape, type Definition, type Definitions } from './release-recorder.js';
 import { emptyHistory, type Release, type SchemaHistory, type SchemaRecord } from './schema-history.js';
-import { getOrInsert } from '../../platform/collections/maps.js';
 import { TextCache } from '../../platform/collections/text-cache.js';
 import { freezePlain } from '../values/plain-data.js';
 
@@ -30,7 +28,7 @@ export function addRelease(before: SchemaHistory, definitions: Definitions, isIn
   const { tables, events = [], drop, retired, handlers, nodeRelease, isInferred, prefersOwnNames } = definitions;
   const flags = [isInferred, prefersOwnNames, isIncomplete];
   const options = [[...tables, ...events].map(optionsOf), drop, retired, handlers, nodeRelease, flags];
-  const history = getOrInsert(historyTexts, before, () => JSON.stringify(before));
+  const history = historyTexts.getOrInsertComputed(before, () => JSON.stringify(before));
   return results.get([history, schemaText(definitions), JSON.stringify(options)].join('\n'), () => {
     const result = activated(before, definitions) ?? withRelease(before, definitions, isIncomplete);
     freezePlain(result);
@@ -67,7 +65,7 @@ function withRelease(before: SchemaHistory, definitions: Definitions, isIncomple
   const known = earlier.findLast(isSame);
   // Reuse the ids of an earlier release with this schema, unless there is a `drop`: then names keep their newest ids.
   const recorded = known ?? (drop.length > 0 ? undefined : earlier.findLast((one) => one.schema === schema));
-  const copy = parseJson(JSON.stringify(before)) as SchemaHistory;
+  const copy = JSON.parse(JSON.stringify(before)) as SchemaHistory;
   const recorder = new ReleaseRecorder(copy, definitions, recorded, earlier.findIndex(isSame));
   const { ids, handlers } = recorder.record();
   const isUnchanged = known !== undefined && JSON.stringify(ids) === JSON.stringify(known.ids ?? {});

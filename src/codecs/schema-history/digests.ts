@@ -1,12 +1,11 @@
 import { hash128 } from '../bytes/hash128.js';
-import { toHex } from '../bytes/hex.js';
 import { schemaText, type RowSchema, type StoreSchema } from '../schema/store-schema.js';
 import type { Shape } from '../shapes/shape.js';
 import { withoutTimers } from '../schema/timers-schema.js';
 
 /** Returns a 64-bit hash, which is enough to distinguish the releases of one log. */
 export function digestOf(text: string): string {
-  return toHex(hash128(new TextEncoder().encode(text))).slice(0, 16);
+  return hash128(new TextEncoder().encode(text)).toHex().slice(0, 16);
 }
 
 /** A digest of the tables and event types that a release has defined. */

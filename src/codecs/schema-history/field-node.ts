@@ -1,4 +1,3 @@
-import { getOrInsert } from '../../platform/collections/maps.js';
 import { dereference, namedShapes, type NamedShapes } from '../shapes/named-shapes.js';
 import type { FieldShape, RecordShape, Shape } from '../shapes/shape.js';
 
@@ -37,7 +36,7 @@ export class FieldNode {
 
   static ofRow(shape: Shape): FieldNode {
     const row = { name: '', shape, optional: false };
-    return getOrInsert(roots, shape, () => new FieldNode(undefined, [row], namedShapes(shape)));
+    return roots.getOrInsertComputed(shape, () => new FieldNode(undefined, [row], namedShapes(shape)));
   }
 
   /** True if the type here has the shape `plain`, as `t.unknown` does, and includes no record type. */
@@ -58,7 +57,7 @@ export class FieldNode {
     const byName = new Map<string, FieldShape[]>();
     for (const record of this.#records) {
       if (this.ownerOf(record) !== this) continue;
-      for (const field of record.fields) getOrInsert(byName, field.name, () => []).push(field);
+      for (const field of record.fields) byName.getOrInsertComputed(field.name, () => []).push(field);
     }
     this.#fields = new Map(Array.from(byName, ([name, all]) => [name, new FieldNode(this, all, this.names)]));
     return this.#fields;

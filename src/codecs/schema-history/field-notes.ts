@@ -1,5 +1,4 @@
 import { invalidDefinition as invalid, show } from '../../platform/errors.js';
-import { getOrInsert } from '../../platform/collections/maps.js';
 import type { FieldShape, Shape } from '../shapes/shape.js';
 import { matchesShape } from '../shapes/union-branch.js';
 import { copyPlain } from '../values/plain-data.js';
@@ -18,7 +17,7 @@ const known = new WeakMap<Shape, ReadonlyMap<string, Notes>>();
  * @throws `DefinitionInvalid` for the options of a nested field, which `table` and `event` leave unchecked
  */
 export function notesOf(row: Shape, what: string): ReadonlyMap<string, Notes> {
-  return getOrInsert(known, row, () => collectNotes(row, what));
+  return known.getOrInsertComputed(row, () => collectNotes(row, what));
 }
 
 export function defaultText({ fallback }: Notes): string | undefined {

@@ -1,4 +1,3 @@
-import { parseJson } from '../values/parse-json.js';
 import type { Definition, Definitions } from './release-recorder.js';
 import { releaseDigests } from './add-release.js';
 import type { Releases } from './releases.js';
@@ -6,7 +5,6 @@ import type { Release, SchemaHistory } from './schema-history.js';
 import type { TableSchema } from '../schema/store-schema.js';
 import { systemTable } from '../schema/table-roles.js';
 import { plainFromJson, plainToJson } from '../values/plain-json.js';
-import { getOrInsert } from '../../platform/collections/maps.js';
 import { MemoirError } from '../../platform/errors.js';
 
 /** Everything that a log records about a release, as plain data. Functions are represented by their names. */
@@ -56,7 +54,7 @@ const digests = new WeakMap<Definitions, readonly [string, string]>();
 /** The digests that identify a release in a log's schema history. */
 export function digestsOf(release: Definitions): readonly [withDrop: string, withoutDrop: string] {
   const textOf = (definitions: Definitions): string => digestText(releaseDigests(definitions));
-  return getOrInsert(digests, release, () => [textOf(release), textOf({ ...release, drop: [] })]);
+  return digests.getOrInsertComputed(release, () => [textOf(release), textOf({ ...release, drop: [] })]);
 }
 
 export function digestText({ schema, options }: { readonly schema: string; readonly options?: string | undefined }) {
@@ -89,7 +87,7 @@ const dataDigests = new WeakMap<Definitions, string>();
 
 /** A digest of the program's tables and event types, including their aliases and defaults. */
 function dataDigest(release: Definitions): string {
-  return getOrInsert(dataDigests, release, () => {
+  return dataDigests.getOrInsertComputed(release, () => {
     const tables = release.tables.filter((table) => systemTable(table) === undefined);
     return digestText(releaseDigests({ tables, events: release.events }));
   });
@@ -114,7 +112,7 @@ export function releaseToJson(release: ListedRelease): string {
 /** @throws `Damaged` */
 export function releaseFromJson(position: number, text: string): ListedRelease {
   try {
-    const data = parseJson(text) as ListedRelease;
+    const data = JSON.parse(text) as ListedRelease;
     readDefaults(data);
     const { upgrades } = data.writer!;
     const release = { ...data, upgrades, hasUpgrades: upgrades.length > 0 };
@@ -130,7 +128,7 @@ export function releaseFromJson(position: number, text: string): ListedRelease {
 function readDefaults(json: unknown): void {
   if (typeof json !== 'object' || json === null) return;
   for (const [name, value] of Object.entries(json)) {
-    if (name === 'fallback') Object.assign(json, { fallback: plainFromJson(parseJson(value as string)) });
+    if (name === 'fallback') Object.assign(json, { fallback: plainFromJson(JSON.parse(value as string)) });
     else readDefaults(value);
   }
 }

@@ -2,7 +2,6 @@ import { MemoirError, releaseTooOld } from '../../platform/errors.js';
 import type { RowSchema, StoreSchema, TableSchema } from '../schema/store-schema.js';
 import { shapeToJson } from '../shapes/shape-json.js';
 import type { Shape } from '../shapes/shape.js';
-import { parseJson } from '../values/parse-json.js';
 import { claimNames, type Claim } from './claim-names.js';
 import { definedPart, definitionDigest } from './digests.js';
 import type { Drop } from './drop-names.js';
@@ -20,7 +19,6 @@ import {
   type SchemaHistory,
 } from './schema-history.js';
 import { withoutTimers } from '../schema/timers-schema.js';
-import { getOrInsert } from '../../platform/collections/maps.js';
 
 export type Definition = (RowSchema | TableSchema) & { readonly aliases?: readonly string[] };
 
@@ -237,5 +235,5 @@ const storedShapes = new WeakMap<Shape, Shape>();
 
 /** Returns a shape as files store it, without aliases and defaults. */
 export function storedShape(row: Shape): Shape {
-  return getOrInsert(storedShapes, row, () => parseJson(shapeToJson(row)) as Shape);
+  return storedShapes.getOrInsertComputed(row, () => JSON.parse(shapeToJson(row)) as Shape);
 }

@@ -1,4 +1,3 @@
-import { parseJson } from '../values/parse-json.js';
 import type { WriterNote } from './writer-note.js';
 import { ValueError } from '../bytes/value-error.js';
 import type { SchemaRecord } from '../schema-history/schema-history.js';
@@ -92,7 +91,7 @@ function readEvent(event: unknown): RowSchema {
 
 function schemaJson(text: string): unknown {
   try {
-    return parseJson(text);
+    return JSON.parse(text);
   } catch {
     throw new ValueError('Damaged', 'has a schema that is not JSON');
   }

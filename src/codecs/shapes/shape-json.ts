@@ -1,11 +1,10 @@
 import type { EnumValue, FieldShape, Shape } from './shape.js';
-import { getOrInsert } from '../../platform/collections/maps.js';
 
 const texts = new WeakMap<Shape, string>();
 
 /** The canonical JSON of a shape, for fingerprints and file headers. */
 export function shapeToJson(shape: Shape): string {
-  return getOrInsert(texts, shape, () => JSON.stringify(ordered(shape)));
+  return texts.getOrInsertComputed(shape, () => JSON.stringify(ordered(shape)));
 }
 
 /** Copies a shape with its properties in a fixed order and without any others. */

@@ -5,7 +5,6 @@ import { errorWithHint } from '../../platform/hints.js';
 import { ValueError } from '../bytes/value-error.js';
 import { isObject } from '../values/codec.js';
 import { equalPlain } from '../values/equality.js';
-import { parseJson } from '../values/parse-json.js';
 import { getOwn } from '../values/plain-data.js';
 import type { StandardSchema } from './standard-schema.js';
 import type { ValibotNode } from './valibot.js';
@@ -107,7 +106,7 @@ export function defaultSource(schema: StandardSchema, path: readonly string[]): 
   if (compute === undefined) return undefined;
   try {
     const text = JSON.stringify(compute());
-    return equalPlain(parseJson(text), compute()) ? text : '…';
+    return equalPlain(JSON.parse(text), compute()) ? text : '…';
   } catch {
     return '…';
   }

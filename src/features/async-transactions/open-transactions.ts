@@ -2,7 +2,6 @@ import type { Log } from '../../log/log.js';
 import type { Feed, Listener } from '../../log/memory/feed.js';
 import { onAbort, type Abort } from '../../platform/async/abort.js';
 import { MemoirError, show } from '../../platform/errors.js';
-import { getOrInsert } from '../../platform/collections/maps.js';
 import { OffsetHeap } from '../../platform/collections/offset-heap.js';
 import type { Retention, TransactionPin } from '../../engine/history/retention.js';
 import type { AsyncOptions } from './async-options.js';
@@ -37,7 +36,7 @@ export class OpenTransactions implements Listener {
     const { retention, feed, log } = this.#parts;
     const offset = Math.min(tx.offset, log.head);
     const entry = { tx, offset, label, pin: retention.pinTransaction(offset, label) };
-    getOrInsert(this.#byLimit, limit, () => new OffsetHeap()).add(entry);
+    this.#byLimit.getOrInsertComputed(limit, () => new OffsetHeap()).add(entry);
     this.#stopListening ??= feed.add(this);
     const ignoreSignal = onAbort(signal, () => void tx.fail(abortedError(signal!)));
     return () => {

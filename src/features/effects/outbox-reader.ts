@@ -5,7 +5,6 @@ import type { Log } from '../../log/log.js';
 import { attemptMarks, type AttemptMark } from '../../log/system-catalog/attempts.js';
 import { isForeign } from '../../log/system-catalog/environment.js';
 import { firstAfterRestore } from '../../log/system-catalog/restores.js';
-import { getOrInsert } from '../../platform/collections/maps.js';
 import type { UntypedTableReader } from '../../engine/views/table-reader.js';
 import type { ViewFactory } from '../../engine/views/view-factory.js';
 import { DELIVERIES_TABLE, EFFECTS_TABLE } from '../../codecs/schema/table-roles.js';
@@ -97,7 +96,7 @@ export class OutboxReader implements Listener {
 
   queueOf(effect: string): DeliveryQueue {
     const { queues } = this.#current;
-    return getOrInsert(queues, effect, () => new DeliveryQueue());
+    return queues.getOrInsertComputed(effect, () => new DeliveryQueue());
   }
 
   delivery(key: string): DeliveryRow | undefined {
@@ -187,7 +186,7 @@ export class OutboxReader implements Listener {
     const effects = this.read(EFFECTS_TABLE, (rows) => [...(rows.scan() as Iterable<EffectRow>)]);
     this.read(DELIVERIES_TABLE, (rows) => {
       for (const row of rows.scan('inOrder') as Iterable<DeliveryRow>) {
-        const queue = getOrInsert(queues, row.effect, () => new DeliveryQueue());
+        const queue = queues.getOrInsertComputed(row.effect, () => new DeliveryQueue());
         queue.put(row, this.#isLeft(row));
       }
     });

@@ -1,4 +1,3 @@
-import { getOrInsert } from '../../platform/collections/maps.js';
 import type { EventDefinition } from '../../codecs/definitions/event.js';
 import type { AnyBatch, AnyChange, AnyEvent } from '../../log/batch.js';
 import { isCopiedLog, isSameLog } from '../../log/lineage.js';
@@ -36,7 +35,7 @@ export class Outbox {
     this.effects = effects;
     this.events = events;
     for (const { name, handlers } of effects)
-      for (const type of handlers.keys()) getOrInsert(this.#byType, type, () => []).push(name);
+      for (const type of handlers.keys()) this.#byType.getOrInsertComputed(type, () => []).push(name);
   }
 
   /** Stores the deliveries for a transaction's events. Returns `changes`, followed by the outbox's changes. */

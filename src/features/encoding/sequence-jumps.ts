@@ -1,5 +1,4 @@
 import type { Log } from '../../log/log.js';
-import { getOrInsert } from '../../platform/collections/maps.js';
 
 /** The number of batches with jumps that are recorded between two trims. */
 const TRIM_EVERY = 1024;
@@ -32,7 +31,7 @@ export class SequenceJumps {
 
   record(offset: number, name: string, before: number | undefined, after: number): void {
     if (this.#log === undefined || before === previous(after)) return;
-    getOrInsert(this.#before, offset, () => new Map()).set(name, before);
+    this.#before.getOrInsertComputed(offset, () => new Map()).set(name, before);
     if (this.#before.size < this.#trimAt) return;
     for (const old of this.#before.keys()) {
       if (this.covers(old)) break;

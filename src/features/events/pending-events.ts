@@ -1,5 +1,4 @@
 import type { AnyStreamEvent } from '../../log/events/event-stream-types.js';
-import { getOrInsert } from '../../platform/collections/maps.js';
 import { streamEvent } from './event-stream.js';
 import type { Committer } from '../../txn/commit/committer.js';
 
@@ -31,7 +30,7 @@ export class PendingEvents {
       const { batch } = index.newest;
       for (const event of batch.events) {
         if (event.stream === undefined) continue;
-        getOrInsert(index.byStream, event.stream, () => []).push(streamEvent(batch, event));
+        index.byStream.getOrInsertComputed(event.stream, () => []).push(streamEvent(batch, event));
       }
     }
     return index.byStream.get(stream) ?? [];

@@ -8,7 +8,6 @@ import { joinFields } from '../../codecs/shapes/join-fields.js';
 import { shapeToJson } from '../../codecs/shapes/shape-json.js';
 import type { FieldShape, RecordShape, Shape } from '../../codecs/shapes/shape.js';
 import type { Codec } from '../../codecs/values/codec.js';
-import { groupBy } from '../../platform/collections/maps.js';
 import { event } from '../../codecs/definitions/event.js';
 import type { CodecEvents } from '../../codecs/definitions/event-types.js';
 import { plainTable } from '../../codecs/definitions/table.js';
@@ -175,7 +174,7 @@ function stepsOf(
 
 /** Groups the schemas of each name, in their order. */
 function byName<T extends RowSchema>(all: readonly T[]): readonly (readonly [T, ...T[]])[] {
-  return [...groupBy(all, ({ name }) => name).values()] as [T, ...T[]][];
+  return [...Map.groupBy(all, ({ name }) => name).values()] as [T, ...T[]][];
 }
 
 function joinTables(all: readonly [TableSchema, ...TableSchema[]]): TableSchema {

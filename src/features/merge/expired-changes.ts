@@ -2,7 +2,6 @@ import type { Row } from '../../codecs/definitions/index-definition.js';
 import { equalRows, keepUnknownFields } from '../../codecs/values/unknown-fields.js';
 import { tupleOf, type AnyBatch, type AnyChange } from '../../log/batch.js';
 import { rowId } from '../../log/streams/net-changes.js';
-import { getOrInsert } from '../../platform/collections/maps.js';
 import type { Engine } from '../../engine/tables/engine.js';
 import { referencedKey, type References, type TableReference } from '../references/references.js';
 import type { TableState } from '../../engine/tables/table-state.js';
@@ -42,7 +41,7 @@ export function rowsDeletedByExpiry(
     for (const reference of referencesFrom(related, table, 'cascade')) {
       const target = referencedId(reference, before);
       if (target === undefined) continue;
-      getOrInsert(referrers, target, () => []).push(rowId(table, tupleOf(key)));
+      referrers.getOrInsertComputed(target, () => []).push(rowId(table, tupleOf(key)));
     }
   }
   for (const id of deleted) for (const referrer of referrers.get(id) ?? []) deleted.add(referrer);

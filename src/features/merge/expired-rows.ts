@@ -2,7 +2,6 @@ import type { Row } from '../../codecs/definitions/index-definition.js';
 import { compareKeys, type Key } from '../../codecs/keys/key.js';
 import { tupleOf, type AnyBatch, type AnyChange } from '../../log/batch.js';
 import { rowId } from '../../log/streams/net-changes.js';
-import { getOrInsert } from '../../platform/collections/maps.js';
 import { SYNC } from '../../platform/scheduling/pacer.js';
 import { runStepsNow } from '../../platform/async/steps.js';
 import { historyOf } from '../../engine/history/row-history.js';
@@ -37,7 +36,7 @@ export function deletedByExpiry<A extends MissingRow>(parts: MergeParts, missing
     const id = rowId(table.name, key);
     const batch = deletions?.get(id) ?? deletionOf(parts, table, key);
     if (batch === undefined) return false;
-    return getOrInsert(expired, batch.offset, () => expiredInOrAfter(related, batch)).has(id);
+    return expired.getOrInsertComputed(batch.offset, () => expiredInOrAfter(related, batch)).has(id);
   };
   return new Set(rows.filter(hasExpired));
 }

@@ -3,7 +3,6 @@ import { equalRows } from '../../codecs/values/unknown-fields.js';
 import { tupleOf, type AnyBatch, type AnyChange } from '../../log/batch.js';
 import type { Listener } from '../../log/memory/feed.js';
 import { NetChanges, rowId } from '../../log/streams/net-changes.js';
-import { getOrInsert } from '../../platform/collections/maps.js';
 import { changesOfExpiry } from './expired-changes.js';
 import { relatedTables, type MergeParts } from './expired-rows.js';
 import { mergeFields } from './merge-fields.js';
@@ -21,7 +20,7 @@ export class LookAhead implements Listener {
 
   deliver({ changes, at }: AnyBatch): void {
     for (const change of changesOfExpiry(relatedTables(this.#parts), changes, at))
-      getOrInsert(this.#expired, rowId(change.table, tupleOf(change.key)), () => []).push(change);
+      this.#expired.getOrInsertComputed(rowId(change.table, tupleOf(change.key)), () => []).push(change);
   }
 
   end(): void {

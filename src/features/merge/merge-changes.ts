@@ -1,7 +1,6 @@
 import { equalRows } from '../../codecs/values/unknown-fields.js';
 import type { AnyChange } from '../../log/batch.js';
 import { rowId } from '../../log/streams/net-changes.js';
-import { getOrInsert } from '../../platform/collections/maps.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import type { AnyResolve, FoundConflicts } from './conflicts.js';
 import { isExpired } from './expired-changes.js';
@@ -51,7 +50,7 @@ export function planMerge(
   const found: FoundConflicts = { conflicts: [], resolved: [] };
   const byRow = new Map<string, FoundVersions[]>();
   for (const one of versionsOf(parts, tx, changes))
-    getOrInsert(byRow, rowId(one.table.name, one.key), () => []).push(one);
+    byRow.getOrInsertComputed(rowId(one.table.name, one.key), () => []).push(one);
   const writes: RowWrite[] = [];
   for (const steps of byRow.values()) {
     const { table, key, ours, hasExpiredWithOthers } = steps[0]!;

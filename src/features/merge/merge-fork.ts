@@ -8,7 +8,6 @@ import { isReserved, raiseSequence } from '../../log/system-catalog/sequences.js
 import { upgradesIn, upgradeStatus } from '../../log/system-catalog/upgrade-progress.js';
 import type { Abort } from '../../platform/async/abort.js';
 import { refusePromise } from '../../platform/async/promises.js';
-import { getOrInsert } from '../../platform/collections/maps.js';
 import { checkOptions, type ErrorFields, MemoirError } from '../../platform/errors.js';
 import type { Committer } from '../../txn/commit/committer.js';
 import { PublicTransaction } from '../../txn/transaction.js';
@@ -70,7 +69,7 @@ export async function mergeFork(
 ): Promise<unknown> {
   const settings = mergeSettings(options);
   const link = linkOf(fork, parts);
-  const attempts = getOrInsert(attemptsByFork, fork, () => new MergeAttempts(parts, link.parts.log.lineage));
+  const attempts = attemptsByFork.getOrInsertComputed(fork, () => new MergeAttempts(parts, link.parts.log.lineage));
   const { id = attempts.newId() } = options;
   const result = await runMerge({ ...settings, link, origin: fork.origin.offset, attempts, id }, writer);
   if (settings.dryRun === true) return result;

@@ -1,5 +1,4 @@
 import { replayedUpTo } from '../../log/system-catalog/replays.js';
-import { groupBy } from '../../platform/collections/maps.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { ForkLink } from './fork-link.js';
 import type { ReplayWarning } from './merge-types.js';
@@ -20,7 +19,7 @@ export function warningsOf(
 
 /** The groups are in the order of their first warnings. */
 export function byKind(warnings: readonly ReplayWarning[]): readonly (readonly ReplayWarning[])[] {
-  return [...groupBy(warnings, ({ kind }) => kind).values()];
+  return [...Map.groupBy(warnings, ({ kind }) => kind).values()];
 }
 
 /** @param warnings at least one */

@@ -1,7 +1,6 @@
 import { toMemoirError } from '../../codecs/bytes/value-error.js';
 import type { BatchReader } from '../../log/history/archive.js';
 import type { Feed, Listener } from '../../log/memory/feed.js';
-import { groupBy } from '../../platform/collections/maps.js';
 import { MemoirError } from '../../platform/errors.js';
 import { SYNC, type Pacer } from '../../platform/scheduling/pacer.js';
 import { runStepsNow, type Steps } from '../../platform/async/steps.js';
@@ -208,7 +207,7 @@ export class StateReconstruction implements Listener {
     const base = retention.pinState(Math.max(offset, retention.oldestKept), 'the rebuild of a past state');
     try {
       const loader = new TableLoader(this, offset, base, pacer);
-      for (const [table, obstacles] of groupBy(range.obstacles, (one) => one.table)) {
+      for (const [table, obstacles] of Map.groupBy(range.obstacles, (one) => one.table)) {
         const replayed = rowsOf(range.engine.tables.get(table)!, Infinity);
         const rows = yield* loader.recordedRows({ table, offset, obstacles, rows: replayed });
         if (rows === undefined) continue;

@@ -15,7 +15,6 @@ import {
   type SchemaRecord,
 } from '../../codecs/schema-history/schema-history.js';
 import { schemaText, type StoreSchema } from '../../codecs/schema/store-schema.js';
-import { getOrInsert } from '../../platform/collections/maps.js';
 import { TextCache } from '../../platform/collections/text-cache.js';
 import {
   isRecordOf,
@@ -119,7 +118,7 @@ export class ReleaseOrder {
     const written = newest && [schemaText(newest), newest.record?.ids];
     const key = JSON.stringify([this.number, digestsOf(this.own), end, recorded, written, history]);
     const add = (): CaughtUp => this.#add(found, [...this.#returnedDrop(history, seen), ...unseen], seen > 0);
-    return getOrInsert(caches, this.listed, () => new TextCache()).get(key, add);
+    return caches.getOrInsertComputed(this.listed, () => new TextCache()).get(key, add);
   }
 
   /**

@@ -13,10 +13,8 @@ import type { FieldNode } from '../../codecs/schema-history/field-node.js';
 import type { ResolvedDefinition } from '../../codecs/schema-history/resolved-definition.js';
 import { numberedId } from '../../codecs/schema-history/schema-history.js';
 import { equalPlain } from '../../codecs/values/equality.js';
-import { parseJson } from '../../codecs/values/parse-json.js';
 import { cloneData, getOwn, isPlainObject } from '../../codecs/values/plain-data.js';
 import { plainFromJson } from '../../codecs/values/plain-json.js';
-import { getOrInsert, groupBy } from '../../platform/collections/maps.js';
 import { fieldAt, isTag, objectsIn, withNamesOf, type RowObject } from './row-objects.js';
 import { hideNames } from './step-probe.js';
 import type { DefinedName } from './stored-names.js';
@@ -62,7 +60,7 @@ export class LostValues {
     });
     const convert = rowConverter(mapping, writer, { ...now, upcasts });
     const cleared = names.filter(({ problem }) => problem === 'cleared');
-    const inBranches = groupBy(
+    const inBranches = Map.groupBy(
       names.filter(({ problem }) => problem === 'branch'),
       (name) => name.before,
     );
@@ -97,12 +95,12 @@ export class LostValues {
       isLeftOut(value as Place, objectAt(change.after, path)!) ? [value as Place] : [],
     );
     this.#runHidden(call, places);
-    for (const [name, ofName] of groupBy(leftOut, (place) => place.name))
-      for (const [branch, group] of groupBy(ofName, ({ owner }) => owner.branch)) {
+    for (const [name, ofName] of Map.groupBy(leftOut, (place) => place.name))
+      for (const [branch, group] of Map.groupBy(ofName, ({ owner }) => owner.branch)) {
         if (this.#isRead(name, branch) || keepsOtherFields(call, group)) continue;
         // The result changes if the step uses the values through a copy of its argument, or moves their objects.
         if (equalPlain(change.after, withNamesOf(before, this.#runHidden(call, group))))
-          getOrInsert(this.#leftOut, name, () => new Set()).add(branch);
+          this.#leftOut.getOrInsertComputed(name, () => new Set()).add(branch);
       }
   }
 
@@ -112,7 +110,7 @@ export class LostValues {
     const row = copyOf(input);
     const objects = objectsIn(row, before);
     const note = ({ name, owner }: Place): void =>
-      void getOrInsert(this.#read, name, () => new Set()).add(owner.branch);
+      void this.#read.getOrInsertComputed(name, () => new Set()).add(owner.branch);
     for (const place of places)
       hideNames(objects[place.index]!.object, place.name.identities.at(-1)!, () => note(place));
     return attempt(() => run(row));
@@ -137,7 +135,7 @@ function keepsOtherFields({ input, run }: StepCall, places: readonly Place[]): b
 function hasValue({ name: { node, after }, owner }: Place): boolean {
   const value = owner.values.get(node);
   const fallback = after.definition.defaultAt(after.node)?.value;
-  return value !== undefined && (fallback === undefined || !equalPlain(value, plainFromJson(parseJson(fallback))));
+  return value !== undefined && (fallback === undefined || !equalPlain(value, plainFromJson(JSON.parse(fallback))));
 }
 
 /** A step that returns another branch, such as `none` for a `some`, gives up the required fields on purpose. */

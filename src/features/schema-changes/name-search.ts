@@ -26,7 +26,6 @@ import {
   type SnapshotFile,
 } from '../../log/format/snapshot-decoder.js';
 import { snapshotSchema } from '../../log/format/stored-schemas.js';
-import { getOrInsert } from '../../platform/collections/maps.js';
 import { platform } from '../../platform/platform.js';
 import { inSlices, SLICE_MS } from '../../platform/scheduling/time-slices.js';
 import { NO_ROWS } from '../snapshots/snapshot-loader.js';
@@ -99,7 +98,7 @@ export class NameSearch {
   async #searchBatches(log: ReadableLog, codec: ByteCodec): Promise<void> {
     const searches = new Map<string, (body: Uint8Array) => void>();
     for await (const { body, schema } of log.read(log.floor)) {
-      getOrInsert(searches, schema.fingerprint, () => this.#batchSearch(schema, codec))(body);
+      searches.getOrInsertComputed(schema.fingerprint, () => this.#batchSearch(schema, codec))(body);
       if (this.#left.size === 0) return;
     }
   }
@@ -139,7 +138,7 @@ export class NameSearch {
     return (row) => {
       const { type, version, data } = withUnknownFields(row);
       if (typeof type !== 'string' || typeof version !== 'number' || !isPlainObject(data)) return;
-      const visit = getOrInsert(visits, `${version} ${type}`, () => {
+      const visit = visits.getOrInsertComputed(`${version} ${type}`, () => {
         const { id, writer } = storedEventOf(mapping, { type, version });
         return this.#visitOf(mapping, 'events', id, writer);
       });

@@ -18,7 +18,6 @@ import {
   type SchemaHistory,
 } from '../../codecs/schema-history/schema-history.js';
 import { systemTable } from '../../codecs/schema/table-roles.js';
-import { getOrInsert } from '../../platform/collections/maps.js';
 import { MemoirError } from '../../platform/errors.js';
 import { fieldsOf } from './name-warnings.js';
 
@@ -175,7 +174,7 @@ class Account {
   /** The newest stored definition, which a new step gets. After a rollback, also that of the preceding release. */
   #definitionsBefore(kind: Kind, { identity, version }: ResolvedDefinition): readonly ResolvedDefinition[] {
     const root = identity!;
-    return getOrInsert(this.#before, root, () => {
+    return this.#before.getOrInsertComputed(root, () => {
       const roots = sameIn(this.#context.stored[kind], root);
       const newest = roots.flatMap(({ versions }) => versions).toSorted((a, b) => b.version - a.version)[0];
       if (newest === undefined || newest.version > version) return [];

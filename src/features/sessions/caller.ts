@@ -1,4 +1,3 @@
-import { toHex } from '../../codecs/bytes/hex.js';
 import { sha256 } from '../../codecs/bytes/sha256.js';
 import { MemoirError } from '../../platform/errors.js';
 
@@ -48,5 +47,5 @@ function uuidOf(name: string): string {
   const bytes = sha256(new TextEncoder().encode(name)).subarray(0, 16);
   bytes[6] = (bytes[6]! & 0x0f) | 0x80;
   bytes[8] = (bytes[8]! & 0x3f) | 0x80;
-  return toHex(bytes).replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
+  return bytes.toHex().replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
 }

@@ -1,7 +1,6 @@
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
 import type { CurrentSchema } from '../../codecs/evolution/current-schema.js';
 import { toMemoirError } from '../../codecs/bytes/value-error.js';
-import { toHex } from '../../codecs/bytes/hex.js';
 import { json } from '../../codecs/json/json-codec.js';
 import { migratingReaders } from '../../codecs/evolution/schema-readers.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
@@ -54,7 +53,7 @@ export class VerifiedSnapshotFile implements VerifiedSnapshot {
     ({ offset: this.offset, lineage: this.lineage } = file);
     this.rows = rows;
     this.#stateHash = stateHash;
-    this.stateHash = toHex(stateHash);
+    this.stateHash = stateHash.toHex();
   }
 
   /** The schema that the snapshot was written with. */

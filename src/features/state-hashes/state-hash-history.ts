@@ -1,4 +1,3 @@
-import { toHex } from '../../codecs/bytes/hex.js';
 import { tableLabel, StateHash } from '../../codecs/values/state-hash.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { Log } from '../../log/log.js';
@@ -82,7 +81,7 @@ export class StateHashHistory {
   at(offset: number): string | undefined {
     if (offset < this.#base || offset > this.#head) return undefined;
     const first = WORDS * (offset - this.#base);
-    return toHex(StateHash.bytesOf(this.#words.subarray(first, first + WORDS)));
+    return StateHash.bytesOf(this.#words.subarray(first, first + WORDS)).toHex();
   }
 
   #store(): void {

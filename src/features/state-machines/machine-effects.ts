@@ -1,4 +1,3 @@
-import { parseJson } from '../../codecs/values/parse-json.js';
 import type { Meta } from '../../log/batch.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { Platform } from '../../platform/platform.js';
@@ -42,7 +41,7 @@ function toEntry(change: OutboxChange): OutboxChange {
 
 /** The key of a delivery begins with a percent-encoded name, so never with a brace. */
 function fromEntry(change: OutboxChange): OutboxChange {
-  return change.kind === 'skip' && change.key.startsWith('{') ? (parseJson(change.key) as OutboxChange) : change;
+  return change.kind === 'skip' && change.key.startsWith('{') ? (JSON.parse(change.key) as OutboxChange) : change;
 }
 
 /** The effects of a state machine. Every node has the outbox, and only entries change it. */

@@ -1,6 +1,5 @@
 import type { StoreParts } from '../../core/store-parts.js';
 import type { HistoryStamp } from '../../log/history/history-stamp.js';
-import { getOrInsert } from '../../platform/collections/maps.js';
 import { messageOf } from '../../platform/error-message.js';
 import { show } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
@@ -123,7 +122,7 @@ export class SubscriptionStatus {
 
   #list(): void {
     if (!this.isListed) this.#error = this.#load = undefined;
-    const all = getOrInsert(statuses, this.#parts.subscribers, () => new Set<SubscriptionStatus>());
+    const all = statuses.getOrInsertComputed(this.#parts.subscribers, () => new Set<SubscriptionStatus>());
     // Check two entries for each new one, so that the set stays small even if nobody calls `stats()`.
     for (let left = all.has(this) ? 0 : Math.min(2, all.size); left > 0; left--) {
       const [oldest] = all;

@@ -3,7 +3,6 @@ import type { Observable } from 'rxjs';
 import { GuardedObservable } from '../../log/streams/guarded-observable.js';
 import { RELAY, type Relay } from '../../log/streams/relay.js';
 import { detached } from '../../platform/async/async-context.js';
-import { getOrInsert } from '../../platform/collections/maps.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { Delivery } from './delivery/delivery.js';
 import type { Attempts } from './durable-subscribers.js';
@@ -54,7 +53,9 @@ export function subscription(host: SubscriptionHost, given: AnyChangesOptions): 
   // A node calls this function for each subscriber of its Observable.
   const byStore = (handover?.attempts ?? new WeakMap()) as WeakMap<object, Attempts>;
   const attempts =
-    name === undefined ? getOrInsert(byStore, parts, create) : getOrInsert(durable!.attempts, name, create);
+    name === undefined
+      ? byStore.getOrInsertComputed(parts, create)
+      : durable!.attempts.getOrInsertComputed(name, create);
   const readers = { epoch: 0, lateAcks: 0 };
   const node = { ...(registry && { registry }), relay, isPaused, currentLineage: handover?.currentLineage };
   const source: Source = { ...host, ...node, ...attempts, settings, readers };

@@ -3,7 +3,6 @@ import { isCompacted } from '../../log/position.js';
 import type { RetainedLog } from '../../log/history/retained-log.js';
 import type { HistoryStamp } from '../../log/history/history-stamp.js';
 import { MemoirError } from '../../platform/errors.js';
-import { getOrInsert } from '../../platform/collections/maps.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import type { Steps } from '../../platform/async/steps.js';
 import type { Committer } from '../../txn/commit/committer.js';
@@ -188,7 +187,7 @@ export class ActorStacks {
     const { removes, owner, actor, onto } = this.#rules.moveOf(batch);
     const removed = typeof removes === 'number' ? this.#remove(removes, owner) : undefined;
     if (actor === undefined) return;
-    const stacks = getOrInsert(this.#byActor, actor, () => ({ undo: [], redo: [] }));
+    const stacks = this.#byActor.getOrInsertComputed(actor, () => ({ undo: [], redo: [] }));
     const target = onto ?? (removed?.actor === actor ? removed.other : undefined);
     const stack = stacks[target ?? 'undo'];
     stack.push(batch.offset);

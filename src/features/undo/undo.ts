@@ -9,7 +9,6 @@ import type { BatchToUndo } from '../../log/history/archive.js';
 import { lineageChangedError, offsetOf, type Position } from '../../log/position.js';
 import { rowId } from '../../log/streams/net-changes.js';
 import { runStepsNow, type Steps } from '../../platform/async/steps.js';
-import { getOrInsert } from '../../platform/collections/maps.js';
 import { checkOptions, MemoirError } from '../../platform/errors.js';
 import { SYNC, type Pacer } from '../../platform/scheduling/pacer.js';
 import { checkStep } from '../../txn/body-result.js';
@@ -180,7 +179,7 @@ function erasedError(offset: number): MemoirError {
 function joinChanges(parts: RoleSource, changes: readonly TheirChange[]): readonly TheirChange[] {
   const byRow = new Map<string, TheirChange[]>();
   for (const change of changes) {
-    const ofRow = getOrInsert(byRow, rowId(change.table, tupleOf(change.key)), () => []);
+    const ofRow = byRow.getOrInsertComputed(rowId(change.table, tupleOf(change.key)), () => []);
     const last = ofRow.pop();
     ofRow.push(...(last === undefined ? [change] : join(last, change, roleOf(parts, change.table))));
   }

@@ -14,7 +14,6 @@ import {
   upgradeRelease,
   type UpgradedTable,
 } from '../../log/system-catalog/upgrade-facts.js';
-import { getOrInsert } from '../../platform/collections/maps.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { RecoveredSchema } from '../snapshots/stored-schemas.js';
 import { pendingUpgrades } from './pending-upgrades.js';
@@ -91,7 +90,7 @@ export class LateWrites {
     const suspects = watched.filter((one) => this.#isLate({ schema, offset, isSnapshot: false }, one));
     if (suspects.length === 0) return suspects;
     const create = () => new BatchDecoder(unconvertedReaders(codecOf(notes, this.#parts.settings.codec), schema));
-    const { changes, sequences } = getOrInsert(this.#decoders, fingerprint, create).decode(body);
+    const { changes, sequences } = this.#decoders.getOrInsertComputed(fingerprint, create).decode(body);
     if (isGuarded(sequences)) return [];
     const changed = [...new Set(changes.map(({ table }) => table))];
     const late = suspects.filter(({ table }) => changed.some((name) => isSameTable(schema.record, name, table)));

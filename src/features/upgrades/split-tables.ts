@@ -5,7 +5,6 @@ import { FieldNode } from '../../codecs/schema-history/field-node.js';
 import { rootIdentityOf } from '../../codecs/schema-history/resolved-definition.js';
 import { findNamed, hasName, type Identity } from '../../codecs/schema-history/schema-history.js';
 import { upgradeOffset } from '../../log/system-catalog/upgrade-facts.js';
-import { getOrInsert } from '../../platform/collections/maps.js';
 import type { CheckTable } from '../../projections/past/refusals.js';
 import type { UpgradeParts } from './upgrades-feature.js';
 
@@ -27,7 +26,7 @@ export function splitWarning(parts: SplitParts): CheckTable | undefined {
   return (table, offset) => {
     // The first state has no rows, and the newest one is after every completed upgrade.
     if (offset === 0 || offset >= log.head) return;
-    for (const { upgrade, oldName, fields } of getOrInsert(splits, table, () => splitsOf(parts, table))) {
+    for (const { upgrade, oldName, fields } of splits.getOrInsertComputed(table, () => splitsOf(parts, table))) {
       const upgradedAt = upgradeOffset(metadata.sequences, upgrade, oldName) ?? 0;
       if (offset >= upgradedAt) continue;
       const message = (): string =>

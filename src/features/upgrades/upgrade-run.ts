@@ -1,6 +1,5 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { recordPortion, upgradedRows } from '../../log/system-catalog/upgrade-progress.js';
-import { getOrInsert } from '../../platform/collections/maps.js';
 import { cloneData } from '../../codecs/values/plain-data.js';
 import { MemoirError } from '../../platform/errors.js';
 import { isThenable } from '../../platform/async/promises.js';
@@ -116,7 +115,7 @@ export class UpgradeRun {
     const { releaseOrder } = this.#parts.settings;
     const byRelease = new Map<number | undefined, (readonly [UpgradeDefinition, OldView])[]>();
     for (const entry of this.#upgrades)
-      getOrInsert(byRelease, releaseOrder?.releaseOf(entry[0].name), () => []).push(entry);
+      byRelease.getOrInsertComputed(releaseOrder?.releaseOf(entry[0].name), () => []).push(entry);
     for (const entries of byRelease.values())
       yield* entries.map(([upgrade, old]) => [upgrade, afterEarlierUpgrades(old, upgrade, this.#parts)] as const);
   }

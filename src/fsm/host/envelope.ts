@@ -1,7 +1,6 @@
 // Layout of an entry of a node: format (1 byte), release (4, little-endian), term (8, float64), id of the proposal (8,
 // float64), payload. The payload is an encoded command, or a control message as JSON. See docs/internals/format.md.
 
-import { parseJson } from '../../core/facade.js';
 import { setTimeOf } from '../command-encoding.js';
 import type { PositionChanges } from './subscriptions/position-rows.js';
 
@@ -134,5 +133,5 @@ export function toJson(message: object): Uint8Array {
 }
 
 export function fromJson(bytes: Uint8Array): unknown {
-  return parseJson(decoder.decode(bytes));
+  return JSON.parse(decoder.decode(bytes));
 }

@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
 
-import { MemoirError, messageOf, parseJson, show } from '../../core/facade.js';
+import { MemoirError, messageOf, show } from '../../core/facade.js';
 
 /** What raftd prints without arguments. raftd/main.go has the same text. */
 const PROTOCOL = 'memoir-raftd 1';
@@ -89,7 +89,7 @@ export async function findRaftd(root: string, platform: string, arch: string): P
 async function releasedHash(root: string, system: string): Promise<string> {
   const path = join(root, HASHES);
   if (!existsSync(path)) throw new Error('this memoir is not from "npm run release", so it accepts no prebuilt raftd');
-  const hashes = parseJson(await readFile(path, 'utf8')) as Record<string, string>;
+  const hashes = JSON.parse(await readFile(path, 'utf8')) as Record<string, string>;
   const hash = hashes[system];
   if (hash === undefined) throw new Error(`releases have no prebuilt raftd for ${system}`);
   return hash;

@@ -1,4 +1,4 @@
-import { MemoirError, parseJson, show } from '../../core/facade.js';
+import { MemoirError, show } from '../../core/facade.js';
 import { Kind } from './frames.js';
 import { Link } from './link.js';
 import { isAdvertisable } from './raft-options.js';
@@ -41,7 +41,7 @@ export async function recoverRaft({ dir, advertise, binary, entry }: RecoverRaft
   const { child, ended } = await spawnRaftd(binary, (line) => log.push(line));
   const link = new Link(child.stdout, child.stdin, () => Promise.resolve());
   try {
-    return parseJson((await link.ask(Kind.recover, Buffer.from(request))).toString()) as RaftRecovery;
+    return JSON.parse((await link.ask(Kind.recover, Buffer.from(request))).toString()) as RaftRecovery;
   } catch (error) {
     if (link.isOpen) throw error;
     const message = `raftd has ended (${await ended}): repeat the recovery`;

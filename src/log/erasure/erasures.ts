@@ -1,5 +1,4 @@
 import { detached } from '../../platform/async/async-context.js';
-import { deferred } from '../../platform/async/promises.js';
 import type { AnyBatch, Meta } from '../batch.js';
 import type { HistoryChanges } from '../history/history-stamp.js';
 
@@ -41,7 +40,7 @@ export class Erasures<E extends Erasure = Erasure> {
 
   /** Returns the function that ends the erasure. Its argument is false if the batch was not committed. */
   begin(erasure: E): (isCommitted: boolean) => void {
-    const { promise, resolve } = deferred();
+    const { promise, resolve } = Promise.withResolvers<void>();
     this.#ended = promise;
     this.#running = erasure;
     this.#changes.erasures++;

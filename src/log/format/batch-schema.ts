@@ -1,6 +1,5 @@
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
 import { hash128 } from '../../codecs/bytes/hash128.js';
-import { toHex } from '../../codecs/bytes/hex.js';
 import { unconvertedReaders } from '../../codecs/evolution/schema-readers.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import { EVENTS_TABLE } from '../../codecs/schema/table-roles.js';
@@ -8,7 +7,6 @@ import { BatchDecoder, BatchEncoder } from './batch-coder.js';
 import type { WrittenSchema } from '../byte-log.js';
 import { needsHistory } from '../../codecs/evolution/unknown-fields.js';
 import { schemaNotes } from './schema-notes.js';
-import { getOrInsert } from '../../platform/collections/maps.js';
 import { TextCache } from '../../platform/collections/text-cache.js';
 import { SelectiveDecoder } from './selective-decoder.js';
 
@@ -40,7 +38,7 @@ const formats = new WeakMap<ByteCodec, TextCache<Omit<BatchFormat, 'encoder'>>>(
 export function batchFormat(codec: ByteCodec, schema: StoreSchema): BatchFormat {
   const encoder = new BatchEncoder(codec, schema);
   const described = schemaNotes(schema);
-  const ofCodec = getOrInsert(formats, codec, () => new TextCache());
+  const ofCodec = formats.getOrInsertComputed(codec, () => new TextCache());
   const shared = ofCodec.get(Object.values(described).join('\n'), () => {
     const decoder = new BatchDecoder(unconvertedReaders(codec, schema));
     const written = writtenSchema(codec, schema, encoder, described);
@@ -62,7 +60,7 @@ function writtenSchema(
     { name: 'crc', type: { type: 'fixed', name: 'memoir.Crc', size: 4 } },
   ];
   const avro = JSON.stringify({ type: 'record', name: 'memoir.Batch', fields });
-  const fingerprint = toHex(hash128(new TextEncoder().encode([codec.name, ...Object.values(described)].join(' '))));
+  const fingerprint = hash128(new TextEncoder().encode([codec.name, ...Object.values(described)].join(' '))).toHex();
   const notes: Record<string, string> = {
     'memoir.codec': codec.name,
     ...described,

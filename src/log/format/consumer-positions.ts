@@ -1,5 +1,4 @@
 import { crc32c } from '../../codecs/bytes/crc32c.js';
-import { parseJson } from '../../codecs/values/parse-json.js';
 import type { ConsumerPosition } from '../byte-log.js';
 
 /** One line of JSON, and its checksum on the next line. An infinite limit is stored as null. */
@@ -12,7 +11,7 @@ export function encodePositions(positions: readonly ConsumerPosition[]): Uint8Ar
 export function decodePositions(bytes: Uint8Array): readonly ConsumerPosition[] | undefined {
   const [text = '', crc] = new TextDecoder().decode(bytes).split('\n');
   if (String(crc32c(new TextEncoder().encode(text))) !== crc) return undefined;
-  const positions = parseJson(text) as readonly ConsumerPosition[];
+  const positions = JSON.parse(text) as readonly ConsumerPosition[];
   const limit = (value: number | null): number => value ?? Infinity;
   return positions.map((one) => ({ ...one, maxBytes: limit(one.maxBytes), maxAgeMs: limit(one.maxAgeMs) }));
 }

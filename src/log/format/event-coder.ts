@@ -5,7 +5,6 @@ import { toMemoirError, ValueError } from '../../codecs/bytes/value-error.js';
 import type { EventDataReader } from '../../codecs/evolution/schema-readers.js';
 import { avroName } from '../../codecs/shapes/avro-names.js';
 import { eventNamespace, type RowSchema } from '../../codecs/schema/store-schema.js';
-import { getOrInsert } from '../../platform/collections/maps.js';
 import type { AnyEvent } from '../batch.js';
 import type { EventOrigin } from '../../codecs/evolution/migration-steps.js';
 import { rowCoder } from '../../codecs/schema/row-coder.js';
@@ -156,7 +155,10 @@ export class EventDecoder {
   }
 
   #omit(events: readonly AnyEvent[], id: string | undefined, stream?: string, position?: number): void {
-    const { skipped, typeIds } = getOrInsert(omissions, events, () => ({ skipped: [], typeIds: new Set<string>() }));
+    const { skipped, typeIds } = omissions.getOrInsertComputed(events, () => ({
+      skipped: [],
+      typeIds: new Set<string>(),
+    }));
     if (id !== undefined) typeIds.add(id);
     if (stream === undefined) return;
     const event = { stream, position: position!, id };

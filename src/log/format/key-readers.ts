@@ -1,7 +1,6 @@
 import { avroKeyReader, avroSkipper } from '../../codecs/bytes/avro-skipper.js';
 import type { AvroType, ComplexType, KeyReader, Skipper } from '../../codecs/bytes/avro-skipper.js';
 import type { StoreSchema, TableSchema } from '../../codecs/schema/store-schema.js';
-import { parseJson } from '../../codecs/values/parse-json.js';
 import type { WrittenSchema } from '../byte-log.js';
 
 /** Moves past an encoded row of one table, without decoding it. */
@@ -20,7 +19,7 @@ export function rowKeyCoders(schema: WrittenSchema, { tables }: StoreSchema): re
 function rowTypesOf({ avro, notes }: WrittenSchema): readonly (ComplexType | undefined)[] {
   if (notes['memoir.codec'] !== 'avro') return [];
   try {
-    const changes = (parseJson(avro) as ComplexType).fields!.find(({ name }) => name === 'changes')!;
+    const changes = (JSON.parse(avro) as ComplexType).fields!.find(({ name }) => name === 'changes')!;
     return ((changes.type as ComplexType).items as ComplexType[]).map((change) => {
       // The first field of a change is a union of null and a record, whose only field is the row.
       const wrapper = (change.fields![0]!.type as AvroType[])[1] as ComplexType;

@@ -4,8 +4,6 @@ import { avroSkipper, type AvroType, type ComplexType, type Skipper } from '../.
 import { ByteReader, readBranch } from '../../codecs/bytes/byte-reader.js';
 import type { TableReader } from '../../codecs/evolution/schema-readers.js';
 import type { Key } from '../../codecs/keys/key.js';
-import { parseJson } from '../../codecs/values/parse-json.js';
-import { getOrInsert } from '../../platform/collections/maps.js';
 import { NO_META, type AnyBatch, type AnyChange, type AnyEvent } from '../batch.js';
 import type { WrittenSchema } from '../byte-log.js';
 import type { BatchSelection, UpdateFilter } from '../history/batch-selection.js';
@@ -58,7 +56,7 @@ export class SelectiveDecoder {
     const skippers = (this.#skippers ??= skippersOf(this.#schema));
     if (skippers === NO_SKIPPERS) return undefined;
     const create = () => new SelectionReader(this.#whole, skippers, selection, this.#keyCodersFor(selection));
-    return getOrInsert(this.#readers, selection, create);
+    return this.#readers.getOrInsertComputed(selection, create);
   }
 
   /** Only strings and numbers equal their stored form. */
@@ -74,7 +72,7 @@ const NO_SKIPPERS: Skippers = { changes: [], rows: [], events: [] };
 function skippersOf({ avro, notes }: WrittenSchema): Skippers {
   if (!SKIPPABLE_CODECS.includes(notes['memoir.codec'])) return NO_SKIPPERS;
   try {
-    const { fields } = parseJson(avro) as ComplexType;
+    const { fields } = JSON.parse(avro) as ComplexType;
     const branchesOf = (list: string): readonly ComplexType[] => {
       const array = fields!.find(({ name }) => name === list)?.type as ComplexType | undefined;
       return (array?.items ?? []) as ComplexType[];

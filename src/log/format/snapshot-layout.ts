@@ -1,7 +1,6 @@
 import type { ByteCodec, RowCoder } from '../../codecs/schema/byte-codec.js';
 import { storedRowCoder } from '../../codecs/evolution/unknown-fields.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
-import { getOrInsert } from '../../platform/collections/maps.js';
 import { BatchEncoder, rowSchema, rowType } from './batch-coder.js';
 import { schemaNotes } from './schema-notes.js';
 
@@ -42,7 +41,7 @@ export class SnapshotLayout {
   /** The same content in another format. */
   inFormat(format: number): SnapshotLayout {
     if (format === this.format) return this;
-    return getOrInsert(this.#inFormats, format, () => new SnapshotLayout(this.codec, this.schema, format));
+    return this.#inFormats.getOrInsertComputed(format, () => new SnapshotLayout(this.codec, this.schema, format));
   }
 
   /** The Avro schema of the entries, as JSON. */

@@ -1,4 +1,3 @@
-import { parseJson } from '../../codecs/values/parse-json.js';
 import { entriesUnder, type BatchSequences, type CatalogWriter, type Sequences } from './sequences.js';
 
 const PREFIX = 'memoir.missed.';
@@ -33,5 +32,5 @@ export function hasMissedMark(sequences: BatchSequences, key: MissedKey): boolea
 
 export function effectsWithMissedEvents(sequences: Sequences): readonly string[] {
   const open = entriesUnder(sequences, PREFIX).filter(([, offset]) => offset !== NONE_MISSED);
-  return open.map(([names]) => (parseJson(names) as [effect: string])[0]);
+  return open.map(([names]) => (JSON.parse(names) as [effect: string])[0]);
 }

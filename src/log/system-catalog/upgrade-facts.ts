@@ -1,4 +1,3 @@
-import { parseJson } from '../../codecs/values/parse-json.js';
 import { valueIn, type AnySequences, type CatalogWriter, type Sequences } from './sequences.js';
 
 export const UPGRADE_FACT_PREFIX = 'memoir.dependency.upgrade.';
@@ -44,7 +43,7 @@ export function upgradedTables(sequences: Sequences): UpgradedTable[] {
   const byTable = new Map<string, UpgradedTable>();
   for (const [name, offset] of sequences) {
     if (!name.startsWith(READ_PREFIX)) continue;
-    const [upgrade, table] = parseJson(name.slice(READ_PREFIX.length)) as [string, string];
+    const [upgrade, table] = JSON.parse(name.slice(READ_PREFIX.length)) as [string, string];
     if (offset > (byTable.get(table)?.offset ?? 0)) byTable.set(table, { upgrade, table, offset });
   }
   return [...byTable.values()];

@@ -12,7 +12,6 @@ interface AsyncResource {
 interface AsyncLocalStorage<T> {
   run<A>(value: T, work: () => A): A;
   getStore(): T | undefined;
-  disable(): void;
 }
 
 interface AsyncHooks {
@@ -24,13 +23,10 @@ interface Host {
   readonly process?: { getBuiltinModule?(name: string): AsyncHooks | undefined };
 }
 
-/**
- * The symbols under which Node keeps the context in a resource: up to version 22, and from 24 on. See
- * lib/async_hooks.js and lib/internal/async_local_storage in its source.
- */
-const CONTEXT_KEYS: readonly unknown[] = ['kResourceStore', 'context_frame'];
+/** The symbol under which Node keeps the context in a resource. See lib/async_hooks.js in its source. */
+const CONTEXT_KEY = 'context_frame';
 
-const createEmptyScope = emptyScopes();
+const emptyScope = createEmptyScope();
 
 /**
  * Runs `work`, and all that it starts, outside the caller's read scope and `AsyncLocalStorage` context. A browser has
@@ -38,21 +34,19 @@ const createEmptyScope = emptyScopes();
  */
 export function detached<A>(work: () => A): A {
   if (currentReadScope() !== undefined) return inReadScope(undefined, () => detached(work));
-  return createEmptyScope === undefined ? work() : createEmptyScope().runInAsyncScope(work);
+  return emptyScope === undefined ? work() : emptyScope.runInAsyncScope(work);
 }
 
-/** Returns a function that creates a resource without a context; undefined if the runtime has no such resources. */
-function emptyScopes(): (() => AsyncResource) | undefined {
+/** Creates a resource without a context. Returns undefined if the runtime has no such resources. */
+function createEmptyScope(): AsyncResource | undefined {
   try {
     const Resource = (globalThis as Host).process?.getBuiltinModule?.('node:async_hooks')?.AsyncResource;
     if (Resource === undefined) return undefined;
-    const create = (): AsyncResource => new Resource('memoir');
-    const root = create();
+    const root = new Resource('memoir');
     // Clear the context by hand: this module may load during a request, and Node has no public API to leave it.
     for (const key of Object.getOwnPropertySymbols(root))
-      if (CONTEXT_KEYS.includes(key.description)) Reflect.set(root, key, undefined);
-    // Work never runs in `root` itself: up to Node 22, `run` and `enterWith` write to the current resource.
-    return () => root.runInAsyncScope(create);
+      if (key.description === CONTEXT_KEY) Reflect.set(root, key, undefined);
+    return root;
   } catch {
     // Edge runtimes have stubs of Node's functions, which throw.
     return undefined;
@@ -62,24 +56,19 @@ function emptyScopes(): (() => AsyncResource) | undefined {
 /** Gives a value to all that some work starts, until that work has settled. */
 export class AsyncScope<T> {
   readonly #storage = createStorage<{ value: T | undefined }>();
-  #running = 0;
 
   /** Undefined outside such work, and in a runtime without async contexts. */
   get value(): T | undefined {
-    return this.#running > 0 ? this.#storage?.getStore()?.value : undefined;
+    return this.#storage?.getStore()?.value;
   }
 
   async run(value: T, work: () => unknown): Promise<unknown> {
     if (this.#storage === undefined) return work();
     const call: { value: T | undefined } = { value };
-    this.#running++;
     try {
       return await this.#storage.run(call, work);
     } finally {
       call.value = undefined;
-      // Up to Node 22, an enabled storage slows down every promise, and is never garbage-collected. `run` enables it
-      // again: see `asyncLocalStorage.disable()` in Node's docs.
-      if (--this.#running === 0) this.#storage.disable();
     }
   }
 }
@@ -87,11 +76,9 @@ export class AsyncScope<T> {
 function createStorage<T>(): AsyncLocalStorage<T> | undefined {
   try {
     const Storage = (globalThis as Host).process?.getBuiltinModule?.('node:async_hooks')?.AsyncLocalStorage;
-    const storage = Storage && new Storage<T>();
-    // Try this method now, since an edge runtime may have only a stub of it, which throws.
-    storage?.disable();
-    return storage;
+    return Storage && new Storage<T>();
   } catch {
+    // Edge runtimes have stubs of Node's functions, which throw.
     return undefined;
   }
 }

@@ -20,11 +20,3 @@ export function refusePromise(name: string, result: unknown): void {
   ignoreRejection(result);
   throw new MemoirError('OptionInvalid', `${name} returned a promise, but must return true or false`);
 }
-
-/** A promise with the functions that settle it. Node.js 20 lacks `Promise.withResolvers`. */
-export function deferred(): { promise: Promise<void>; resolve: () => void; reject: (error: unknown) => void } {
-  let resolve!: () => void;
-  let reject!: (error: unknown) => void;
-  const promise = new Promise<void>((...settle) => void ([resolve, reject] = settle));
-  return { promise, resolve, reject };
-}

@@ -1,9 +1,6 @@
-import { detached } from './async-context.js';
-
 /** Runs asynchronous tasks one at a time, in order. */
 export class SerialQueue {
-  /** Detached, because a promise keeps the async context in which it was created alive (up to Node 22). */
-  #last: Promise<unknown> = detached(() => Promise.resolve());
+  #last: Promise<unknown> = Promise.resolve();
   #waiting = 0;
 
   /** The number of tasks that are running or waiting. */
@@ -15,7 +12,7 @@ export class SerialQueue {
   async run<A>(work: () => Promise<A>): Promise<A> {
     this.#waiting++;
     const done = this.#last.then(work).finally(() => this.#waiting--);
-    this.#last = detached(() => done.catch(() => undefined));
+    this.#last = done.catch(() => undefined);
     return done;
   }
 

@@ -57,7 +57,7 @@ interface Host {
   readonly indexedDB?: {
     open(name: string, version: number): OpenRequest;
     deleteDatabase(name: string): Request<undefined>;
-    databases?(): Promise<readonly { readonly name?: string }[]>;
+    databases(): Promise<readonly { readonly name?: string }[]>;
   };
   readonly IDBKeyRange: { bound(lower: Key, upper: Key): KeyRange };
 }
@@ -129,9 +129,9 @@ export class IndexedDb<V> {
     }
   }
 
-  /** The names of all databases. Empty if the browser cannot list them. */
+  /** The names of all databases. Empty if the browser refuses to list them. */
   static async names(): Promise<readonly string[]> {
-    const all = await host.indexedDB?.databases?.().catch(() => undefined);
+    const all = await host.indexedDB?.databases().catch(() => undefined);
     return all?.flatMap(({ name }) => name ?? []) ?? [];
   }
 

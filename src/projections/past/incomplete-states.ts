@@ -6,7 +6,6 @@ import {
   type RemovalRange,
 } from '../../log/system-catalog/incomplete-ranges.js';
 import { MemoirError } from '../../platform/errors.js';
-import { groupBy } from '../../platform/collections/maps.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
 import type { HistoryStamp } from '../../log/history/history-stamp.js';
 import { ownerOf, type CheckTable } from './refusals.js';
@@ -86,7 +85,7 @@ export class IncompleteStates {
 }
 
 function rangesIn(sequences: ReadonlyMap<string, number>): ReadonlyMap<string, readonly IncompleteRange[]> {
-  const ranges = groupBy(incompleteRanges(sequences), ({ projection }) => projection);
+  const ranges = Map.groupBy(incompleteRanges(sequences), ({ projection }) => projection);
   // If ranges overlap, `rangeAt` must find the one that ends last.
   for (const list of ranges.values()) list.sort((a, b) => b.to - a.to);
   return ranges;

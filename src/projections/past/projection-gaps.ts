@@ -6,7 +6,6 @@ import type { AnyBatch } from '../../log/batch.js';
 import { validSince } from '../../log/system-catalog/projection-dependencies.js';
 import { isCurrentIn, projectionStatus } from '../../log/system-catalog/projection-versions.js';
 import type { AnySequences } from '../../log/system-catalog/sequences.js';
-import { getOrInsert } from '../../platform/collections/maps.js';
 import { hasInput, type ProjectionDefinition } from '../definition/projection.js';
 import { derivedTablesOf } from '../building/projection-versions.js';
 import { hasMigratedInput, type Schemas } from '../building/stored-projections.js';
@@ -65,7 +64,7 @@ export class ProjectionGaps {
   addOlderState(written: StoreSchema, current: CurrentSchema, offset: number, built: readonly string[]): void {
     for (const name of this.#missingIn(written, current)) {
       if (built.includes(name)) continue;
-      const gaps = getOrInsert(this.#gaps, name, () => []);
+      const gaps = this.#gaps.getOrInsertComputed(name, () => []);
       const place = gaps.findLastIndex(({ from }) => from <= offset);
       const before = gaps[place];
       if (before === undefined || before.to < offset - 1)

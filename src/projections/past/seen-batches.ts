@@ -4,7 +4,6 @@ import type { AnyBatch } from '../../log/batch.js';
 import type { Discontinuity } from '../../log/history/archive.js';
 import { projectionStatus } from '../../log/system-catalog/projection-versions.js';
 import { binarySearch } from '../../platform/collections/binary-search.js';
-import { getOrInsert } from '../../platform/collections/maps.js';
 import { rebuiltBy } from '../building/projection-versions.js';
 import { hasWritersRows, wholeTablesOf } from '../building/whole-rebuild.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
@@ -52,7 +51,7 @@ export class SeenBatches {
   addWriter(schema: SchemaMapping): void {
     for (const { name, tables } of this.#projections)
       if ([...tables.keys()].some((table) => hasInterrupted(schema, table)))
-        getOrInsert(this.interruptions, name, () => new Set()).add(schema);
+        this.interruptions.getOrInsertComputed(name, () => new Set()).add(schema);
   }
 
   /** @param engine the store's tables, if the batch is from another process and was just applied to them */

@@ -7,7 +7,6 @@ import { definitionDigest } from '../../codecs/schema-history/digests.js';
 import { allFieldNodes, type FieldNode } from '../../codecs/schema-history/field-node.js';
 import { ResolvedDefinition, rootIdentityOf } from '../../codecs/schema-history/resolved-definition.js';
 import type { TableSchema } from '../../codecs/schema/store-schema.js';
-import { getOrInsert } from '../../platform/collections/maps.js';
 
 const shapes = new WeakMap<SchemaMapping, Map<string, TableShape | undefined>>();
 
@@ -46,8 +45,8 @@ export class TableShape {
 
   /** Returns undefined if the release lacked the table. */
   static of(mapping: SchemaMapping, table: string): TableShape | undefined {
-    const byTable = getOrInsert(shapes, mapping, () => new Map());
-    return getOrInsert(byTable, table, () => {
+    const byTable = shapes.getOrInsertComputed(mapping, () => new Map());
+    return byTable.getOrInsertComputed(table, () => {
       const stored = mapping.written.tables.find(({ name }) => mapping.tableOf(name)?.name === table);
       return stored && new TableShape(mapping, stored);
     });

@@ -1,4 +1,3 @@
-import { parseJson } from '../../codecs/values/parse-json.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { fromBase64Url, toBase64Url } from '../../codecs/bytes/base64url.js';
 import { plainFromJson, plainToJson } from '../../codecs/values/plain-json.js';
@@ -48,7 +47,7 @@ interface Cursor {
 /** @throws `TokenInvalid` */
 export function readCursor(direction: Direction, cursor: unknown): Cursor {
   try {
-    const json: unknown = parseJson(new TextDecoder().decode(fromBase64Url(cursor as string)));
+    const json: unknown = JSON.parse(new TextDecoder().decode(fromBase64Url(cursor as string)));
     const [text, ...lists] = plainFromJson(json) as [unknown, ...Value[][]];
     const isTurned = text !== textOf(direction);
     const hasOrder = !isTurned || text === textOf(turned(direction));

@@ -1,4 +1,3 @@
-import { parseJson } from '../../codecs/values/parse-json.js';
 import { MemoirError, show, showOutline } from '../../platform/errors.js';
 import { getOwn, isPlainObject } from '../../codecs/values/plain-data.js';
 import { plainFromJson, plainToJson } from '../../codecs/values/plain-json.js';
@@ -90,7 +89,7 @@ function valueToData(value: unknown, path: string): unknown {
   }
   const isValidDate = value instanceof Date && !Number.isNaN(value.getTime());
   if (typeof value === 'number' || typeof value === 'bigint' || value instanceof Uint8Array || isValidDate)
-    return parseJson(plainToJson(value));
+    return JSON.parse(plainToJson(value));
   throw invalidQuery(path, `${showOutline(value)} is not a value`, hintForNonData(value));
 }
 

@@ -2,7 +2,6 @@ import { ByteReader } from '../../codecs/bytes/byte-reader.js';
 import { ByteWriter, writeUint32 } from '../../codecs/bytes/byte-writer.js';
 import { crc32c } from '../../codecs/bytes/crc32c.js';
 import { toMemoirError, ValueError } from '../../codecs/bytes/value-error.js';
-import { parseJson } from '../../codecs/values/parse-json.js';
 
 /** The value of `BlockHeader.writer` that allows every process to append the next block. */
 export const ANY_PROCESS = '*';
@@ -90,7 +89,7 @@ export function decodeBlock(bytes: Uint8Array, index: number): Block {
     const [a, b, c, d] = from.fixed(4) as unknown as readonly [number, number, number, number];
     if ((a | (b << 8) | (c << 16) | (d << 24)) >>> 0 !== crc32c(bytes, 4))
       throw new ValueError('Damaged', 'has another checksum than it was written with');
-    const header = parseJson(from.string()) as BlockHeader;
+    const header = JSON.parse(from.string()) as BlockHeader;
     const bodies: Uint8Array[] = [];
     while (!from.done) bodies.push(from.counted());
     return { ...header, index, bodies, prefix: prefixOf(bytes) };

@@ -1,5 +1,4 @@
 import { concatBytes } from '../../codecs/bytes/byte-arrays.js';
-import { parseJson } from '../../codecs/values/parse-json.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import type { BlockRef } from './block-chain.js';
@@ -126,7 +125,7 @@ export class LargeValues {
     const bytes = await from.get(NAMES + name);
     if (bytes === undefined) return undefined;
     try {
-      return parseJson(new TextDecoder().decode(bytes)) as Description;
+      return JSON.parse(new TextDecoder().decode(bytes)) as Description;
     } catch (cause) {
       throw new MemoirError('Damaged', `the value ${name} is not the description of a large value`, { cause });
     }

@@ -1,4 +1,3 @@
-import { groupBy } from '../../platform/collections/maps.js';
 import { isCompacted } from '../../log/position.js';
 import type { BlockStore, Slice } from './block-store.js';
 
@@ -25,7 +24,7 @@ async function sliceWhole<K>(
 ): Promise<Sliced> {
   const found = new Map<Slice<K>, Uint8Array>();
   // The readers share one iterator, so each takes the next key when it is free.
-  const waiting = groupBy(slices, ({ key }) => key).entries();
+  const waiting = Map.groupBy(slices, ({ key }) => key).entries();
   const readWaiting = async (): Promise<void> => {
     for (const [key, wanted] of waiting) {
       const whole = await read(key);

@@ -1,4 +1,3 @@
-import { parseJson } from '../../codecs/values/parse-json.js';
 import type { WrittenSchema } from '../../log/byte-log.js';
 import { hasStreamState, needsIds } from '../../log/format/batch-schema.js';
 
@@ -21,7 +20,7 @@ export function encodeSchema(schema: WrittenSchema): Uint8Array {
 }
 
 export function decodeSchema(bytes: Uint8Array): WrittenSchema {
-  const stored = parseJson(new TextDecoder().decode(bytes)) as WrittenSchema;
+  const stored = JSON.parse(new TextDecoder().decode(bytes)) as WrittenSchema;
   const suffix = suffixOf(stored);
   return suffix === '' ? stored : withCodec(stored, (name) => name.replace(suffix, ''));
 }

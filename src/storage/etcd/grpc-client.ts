@@ -50,7 +50,7 @@ const MEANINGS: Readonly<Record<string, string>> = {
   ERR_HTTP2_ERROR: 'the answer is not HTTP/2: the URL may need https:, or a proxy before etcd does not pass HTTP/2',
   ERR_SSL_TLSV1_ALERT_NO_APPLICATION_PROTOCOL: 'the server, perhaps a proxy before etcd, does not accept HTTP/2',
   ERR_SSL_SSLV3_ALERT_BAD_CERTIFICATE: REFUSED,
-  'ERR_SSL_SSL/TLS_ALERT_BAD_CERTIFICATE': REFUSED, // in Node 24
+  'ERR_SSL_SSL/TLS_ALERT_BAD_CERTIFICATE': REFUSED,
   ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED: REFUSED,
   ERR_SSL_WRONG_VERSION_NUMBER: 'the server does not use TLS: its URL must start with http:',
 };

@@ -3,7 +3,6 @@ import { promisify } from 'node:util';
 import { gunzip, gzip } from 'node:zlib';
 
 import { concatBytes } from '../../codecs/bytes/byte-arrays.js';
-import { parseJson } from '../../codecs/values/parse-json.js';
 import { MemoirError } from '../../platform/errors.js';
 import { requestEach, type ObjectStore } from './object-store.js';
 
@@ -80,5 +79,5 @@ export function encodeJson(value: unknown): Uint8Array {
 }
 
 export function decodeJson<A>(bytes: Uint8Array): A {
-  return parseJson(new TextDecoder().decode(bytes)) as A;
+  return JSON.parse(new TextDecoder().decode(bytes)) as A;
 }

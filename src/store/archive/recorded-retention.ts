@@ -3,7 +3,6 @@
 // writer does, and it keeps a writer that trims by default from deleting what the log retains.
 // docs/design/folders-and-backups.md#recorded-retention has the reasons.
 
-import { parseJson } from '../../codecs/values/parse-json.js';
 import type { ByteLog, LogPlan } from '../../log/byte-log.js';
 import type { RetentionRecorder } from '../../log/retention/retention-record.js';
 import { isNarrower, type Keep } from '../../log/retention/retention-options.js';
@@ -28,7 +27,7 @@ function retentionText(retain: Keep): string {
 }
 
 function parseRetention(text: string): Keep {
-  return text.startsWith('{') ? (parseJson(text) as Keep) : 'all';
+  return text.startsWith('{') ? (JSON.parse(text) as Keep) : 'all';
 }
 
 /** True if the log has a recorded retention that deletes old batches. */

@@ -4,7 +4,6 @@
 import { ByteReader } from '../../codecs/bytes/byte-reader.js';
 import { ByteWriter } from '../../codecs/bytes/byte-writer.js';
 import { crc32c } from '../../codecs/bytes/crc32c.js';
-import { parseJson } from '../../codecs/values/parse-json.js';
 import type { ReadableLog, WrittenSchema } from '../../log/byte-log.js';
 import type { NodeFolder } from '../../log/stored/node-log.js';
 import { MemoirError } from '../../platform/errors.js';
@@ -69,7 +68,7 @@ export function decodePage(page: Uint8Array): { readonly schema: WrittenSchema; 
   const reader = new ByteReader(page);
   if (reader.long() !== crc32c(page.subarray(reader.at)))
     throw new MemoirError('Damaged', 'a page of the history has a wrong checksum');
-  const schema = parseJson(reader.string()) as WrittenSchema;
+  const schema = JSON.parse(reader.string()) as WrittenSchema;
   const bodies: Uint8Array[] = [];
   while (!reader.done) bodies.push(reader.counted());
   return { schema, bodies };

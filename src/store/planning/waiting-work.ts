@@ -17,7 +17,6 @@ import { nextTimeOf } from '../../features/timers/next-time.js';
 import type { TimerRow } from '../../features/timers/timer-row.js';
 import type { TimerParts } from '../../features/timers/timers-feature.js';
 import type { UnknownTables } from '../../log/format/unknown-tables.js';
-import { getOrInsert } from '../../platform/collections/maps.js';
 import { messageOf } from '../../platform/error-message.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
@@ -122,7 +121,7 @@ export class StrandedWork {
     this.#names.add(work.name);
     const key = `${work.table} ${cause}`;
     if (this.#byCause.size < CAUSES_MAX || this.#byCause.has(key))
-      getOrInsert(this.#byCause, key, () => ({ first: work, cause, count: 0 })).count++;
+      this.#byCause.getOrInsertComputed(key, () => ({ first: work, cause, count: 0 })).count++;
   };
 
   /** One for each cause. */

@@ -3,7 +3,6 @@
 // See docs/design/projections.md#background-projections.
 
 import { hash128 } from '../../codecs/bytes/hash128.js';
-import { toHex } from '../../codecs/bytes/hex.js';
 import { SlicedRead } from '../../features/past-states/sliced-read.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { VerifiedSnapshotFile } from '../../features/snapshots/verified-snapshot.js';
@@ -20,7 +19,7 @@ const HEX_DIGITS = 13;
 export function fingerprintOf(batch: AnyBatch | undefined): number {
   if (batch?.id === undefined) return NO_FINGERPRINT;
   const digest = hash128(new TextEncoder().encode(`${batch.offset} ${batch.at} ${batch.id}`));
-  return Number.parseInt(toHex(digest).slice(0, HEX_DIGITS), 16);
+  return Number.parseInt(digest.toHex().slice(0, HEX_DIGITS), 16);
 }
 
 /** The batch of a store at an offset; undefined if the store does not have it. */

@@ -1,4 +1,3 @@
-import { parseJson } from '../../codecs/values/parse-json.js';
 import { SerialQueue } from '../../platform/async/serial-queue.js';
 import { messageOf } from '../../platform/error-message.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
@@ -201,7 +200,7 @@ class JobProgress {
     if (this.#job !== undefined) this.#saved = await this.#records.load(this.#job);
     if (this.#saved === undefined) return;
     try {
-      const { after, unfinished } = parseJson(this.#saved) as { after: unknown; unfinished: unknown[] };
+      const { after, unfinished } = JSON.parse(this.#saved) as { after: unknown; unfinished: unknown[] };
       if ((after !== null && typeof after !== 'string') || !unfinished.every(isStoreName))
         throw new TypeError('no names');
       this.after = after;

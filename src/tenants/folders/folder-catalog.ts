@@ -15,7 +15,6 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import { SerialQueue } from '../../platform/async/serial-queue.js';
-import { getOrInsert } from '../../platform/collections/maps.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { FILE_MODE, FOLDER_MODE } from '../../platform/runtime/private-modes.js';
 import { readIfExists, writeAtomically } from '../../storage/file/files/atomic-write.js';
@@ -250,7 +249,7 @@ export class FolderCatalog implements Catalog {
 
   /** Serializes the operations on one store name, and runs them only while this process holds the root's lock. */
   async #exclusive<A>(name: string, work: () => Promise<A>): Promise<A> {
-    const queue = getOrInsert(this.#queues, name, () => new SerialQueue());
+    const queue = this.#queues.getOrInsertComputed(name, () => new SerialQueue());
     try {
       return await queue.run(async () => {
         if (!this.#lock.isFresh(this.#disk)) await this.#lock.assertHeld();

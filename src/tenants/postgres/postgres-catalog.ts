@@ -1,4 +1,3 @@
-import { parseJson } from '../../codecs/values/parse-json.js';
 import type { LogPlan } from '../../log/byte-log.js';
 import { platform } from '../../platform/platform.js';
 import type { Row } from '../../storage/postgres/postgres-client.js';
@@ -138,7 +137,7 @@ export class PostgresCatalog implements Catalog {
     const leavesWork = !hasRoom && this.#peers.some((peer) => peer.hasRoom);
     const ownPrefix = leftPrefix(limit > 0 ? release : 0);
     const values = [this.#parts.fleet, storedTime(time), leavesWork ? 0 : limit, guestIn, ownPrefix];
-    const read = async () => parseJson((await this.#lease.renew(this.#sql.poll, values))[0]!) as Polled;
+    const read = async () => JSON.parse((await this.#lease.renew(this.#sql.poll, values))[0]!) as Polled;
     let polled = await read();
     if (polled.hasExpired) await this.#lease.endExpired();
     if (polled.hasLeft) await this.#query(this.#sql.takeLeft, ownPrefix);

@@ -4,7 +4,7 @@
 //   bytes, so no version of memoir may change it.
 // - Escaping is reversible. What is too long ends with a digest and a lone escape character, as no escaped text does.
 
-import { sha256, tableNamespace, toHex } from '../../core/facade.js';
+import { sha256, tableNamespace } from '../../core/facade.js';
 import {
   KEY_TYPES,
   VALUE_TYPES,
@@ -54,7 +54,7 @@ function escapeJson(json: string): string {
 function shorten(text: string, bytesMax: number, digestBytes: number, escapeCharacter: string): string {
   const bytes = encoder.encode(text);
   if (bytes.length <= bytesMax) return text;
-  const ending = `~${toHex(sha256(bytes).subarray(0, digestBytes))}${escapeCharacter}`;
+  const ending = `~${sha256(bytes).subarray(0, digestBytes).toHex()}${escapeCharacter}`;
   // `encodeInto` writes only whole characters.
   const { read } = encoder.encodeInto(text, new Uint8Array(bytesMax - encoder.encode(ending).length));
   return text.slice(0, read) + ending;

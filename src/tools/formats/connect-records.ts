@@ -1,6 +1,5 @@
 import {
   checkOptions,
-  getOrInsert,
   getOwn,
   isPlainObject,
   MemoirError,
@@ -126,7 +125,7 @@ function tablesOf(store: unknown, dialect: ConnectDialect): (name: string) => Co
   if (setup === undefined) throw invalid('store', 'store must be a store of the entry `memoir`');
   const tables = new Map<string, ConnectTable>();
   return (name) =>
-    getOrInsert(tables, name, () => {
+    tables.getOrInsertComputed(name, () => {
       const schema = setup.schema.tables.find((table) => table.name === name);
       if (schema === undefined) throw invalid('store', `the store has no table ${show(name)}`);
       return new ConnectTable(schema, dialect);

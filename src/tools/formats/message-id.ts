@@ -1,4 +1,4 @@
-import { plainToJson, sha256, toHex } from '../../core/facade.js';
+import { plainToJson, sha256 } from '../../core/facade.js';
 
 const DIGEST_BYTES = 16;
 
@@ -12,5 +12,5 @@ const DIGEST_BYTES = 16;
  */
 export function messageId(lineage: string, offset: number, identity: readonly unknown[]): string {
   const digest = sha256(new TextEncoder().encode(plainToJson([lineage, ...identity])));
-  return `${offset}-${toHex(digest.subarray(0, DIGEST_BYTES))}`;
+  return `${offset}-${digest.subarray(0, DIGEST_BYTES).toHex()}`;
 }

@@ -1,6 +1,6 @@
 import * as t from 'io-ts';
 
-import { dataFields, groupBy, invalidDefinition, isCodec, show, tagged, type Codec } from '../../core/facade.js';
+import { dataFields, invalidDefinition, isCodec, show, tagged, type Codec } from '../../core/facade.js';
 
 const SPLIT_TAG = 'If a tag has several values, as with t.keyof, write one member with a t.literal for each';
 
@@ -65,7 +65,7 @@ export function eventsOf<C extends t.Mixed, K extends keyof t.TypeOf<C> & string
   if (!isCodec(union)) throw invalidDefinition('union', `must be a union of io-ts, got ${show(union)}`);
   const members = membersOf(union);
   const field = tag ?? findTag(members);
-  const byType = groupBy(members, (member) => {
+  const byType = Map.groupBy(members, (member) => {
     const type = literalsOf(member).get(field);
     if (type !== undefined) return type;
     throw invalidDefinition('tag', `${show(field)} must be a required string literal in ${member.name}. ${SPLIT_TAG}`);

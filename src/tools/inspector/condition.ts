@@ -45,7 +45,7 @@ type Stored = string | number | bigint | boolean | object | null | undefined;
 
 /** Searches values as the page shows them: with the keys within them, times in the user's zone, and bytes in hex. */
 function searchFor(wanted: string, zone: string | undefined): RowTest {
-  const pattern = new RegExp(wanted.replace(/[$()*+.?[\\\]^{|}]/g, '\\$&'), 'i');
+  const pattern = new RegExp(RegExp.escape(wanted), 'i');
   // Formatting is slow, so skip the types that the text cannot match.
   const fitsBytes = /^[\da-f]+$/i.test(wanted);
   const fitsBigint = /\dn$/.test(wanted);

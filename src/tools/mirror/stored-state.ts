@@ -1,6 +1,6 @@
 // The table `memoir_mirrors`, which has one row for each mirror. See docs/reference/export-formats.md.
 
-import { MemoirError, parseJson, show, type Position } from '../../core/facade.js';
+import { MemoirError, show, type Position } from '../../core/facade.js';
 import type { Database, Query, Session } from './databases/database.js';
 import { quote } from './layout/names.js';
 
@@ -68,7 +68,7 @@ export async function readState(database: Database, query: Query, name: string):
   }
   const [row] = await query(`select state from ${table} where name = ${database.parameter(0)}`, [name]);
   if (row === undefined) return undefined;
-  const { format, heldAt: _, ...state } = parseJson(row['state']!) as StoredState;
+  const { format, heldAt: _, ...state } = JSON.parse(row['state']!) as StoredState;
   if (format === FORMAT) return state;
   throw new MemoirError('FormatUnknown', `the mirror ${show(name)} has the format ${show(format)}: update memoir`);
 }

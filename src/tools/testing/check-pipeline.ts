@@ -37,16 +37,12 @@ export async function checkPipeline<O extends Tables>(
 ): Promise<{ readonly [N in keyof O]: readonly RowOf<O[N]>[] }> {
   if (store.head < 2)
     throw new MemoirError('OptionInvalid', `checkPipeline needs at least two batches, but the store has ${store.head}`);
-  const projected = await store.project<Tables, Tables>(pipeline).catch((error: Partial<MemoirError>) => {
+  using projected = await store.project<Tables, Tables>(pipeline).catch((error: Partial<MemoirError>) => {
     // `project` searches the first inputs itself, and has the finding as the cause of its error.
     throw error.reason === 'HiddenState' ? error.cause : error;
   });
-  try {
-    const skipped = projected.check({ report: true }).skipped?.find(({ name }) => name === pipeline.name);
-    if (skipped !== undefined) throw new MemoirError('OptionInvalid', `checkPipeline cannot check ${skipped.message}`);
-    const names = Object.keys(pipeline.tables);
-    return projected.read((db) => Object.fromEntries(names.map((name) => [name, [...db[name]!.scan()]]))) as never;
-  } finally {
-    projected.close();
-  }
+  const skipped = projected.check({ report: true }).skipped?.find(({ name }) => name === pipeline.name);
+  if (skipped !== undefined) throw new MemoirError('OptionInvalid', `checkPipeline cannot check ${skipped.message}`);
+  const names = Object.keys(pipeline.tables);
+  return projected.read((db) => Object.fromEntries(names.map((name) => [name, [...db[name]!.scan()]]))) as never;
 }

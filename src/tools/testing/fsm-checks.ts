@@ -2,7 +2,7 @@ import type { Commands } from '../../features/commands/command-types.js';
 import { decodeCommand } from '../../fsm/command-encoding.js';
 import { DEFINITIONS } from '../../fsm/setup.js';
 import type { Entry, Fsm } from '../../fsm/types.js';
-import { COMMAND_IDS, MemoirError, parseJson, type Tables } from '../../core/facade.js';
+import { COMMAND_IDS, MemoirError, type Tables } from '../../core/facade.js';
 import { COMPACT, internalsOf } from '../../store/facade.js';
 import { withShiftedClock } from './shifted-clock.js';
 import { findDifference } from './difference.js';
@@ -234,7 +234,7 @@ export class FsmChecks {
     const results = await replayInOtherProcess(entries, where);
     const { answers, hashes } = this.#replay(entries);
     // The answers of the other process were serialized as JSON.
-    assertSameResults(entries, results, { answers: parseJson(JSON.stringify(answers)) as unknown[], hashes });
+    assertSameResults(entries, results, { answers: JSON.parse(JSON.stringify(answers)) as unknown[], hashes });
   }
 
   #entries(log: CommandLog): readonly Entry[] {

@@ -1,6 +1,6 @@
 import { Subject } from 'rxjs';
 
-import { binarySearch, getOrInsert, MemoirError, SerialQueue } from '../../core/facade.js';
+import { binarySearch, MemoirError, SerialQueue } from '../../core/facade.js';
 import {
   ANNOUNCEMENTS,
   type ConsensusListener,
@@ -48,7 +48,7 @@ export class LocalCluster {
   /** The option `consensus` for a node. It is a member from now on, also while it is closed. */
   member(id: string): ConsensusPlan {
     const create = (): Server => ({ snapshot: undefined, deleted: 0, stored: 0, node: undefined });
-    const server = getOrInsert(this.#servers, id, create);
+    const server = this.#servers.getOrInsertComputed(id, create);
     return { start: (listener) => this.#start(id, server, listener) };
   }
 

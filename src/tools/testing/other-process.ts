@@ -1,4 +1,3 @@
-import { parseJson } from '../../core/facade.js';
 import type { Entry } from '../../fsm/types.js';
 
 /**
@@ -61,5 +60,5 @@ export async function replayInOtherProcess(
     });
     child.stdin!.end(JSON.stringify(input));
   });
-  return parseJson(output) as { answers: unknown[]; hashes: string[] };
+  return JSON.parse(output) as { answers: unknown[]; hashes: string[] };
 }

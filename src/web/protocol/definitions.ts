@@ -1,7 +1,6 @@
 // A client says which definitions it has, in the member `definitions` of each request. At first it sends only digests.
 // The server answers `DefinitionsNeeded` for tables whose digests differ from its own, and the client describes those.
 
-import { toHex } from '../../codecs/bytes/hex.js';
 import { sha256 } from '../../codecs/bytes/sha256.js';
 import type { Table } from '../../codecs/definitions/table-types.js';
 import { definitionOf, type TableDefinition } from '../../codecs/definitions/table.js';
@@ -34,7 +33,7 @@ const PROPERTIES = 'primaryKey references kind name fields shape optional item i
 
 /** 96 bits of SHA-256. */
 export function digestOfText(text: string): string {
-  return toHex(sha256(new TextEncoder().encode(text))).slice(0, 24);
+  return sha256(new TextEncoder().encode(text)).toHex().slice(0, 24);
 }
 
 export function digestOfTable({ primaryKey, references, shape }: Described): string {

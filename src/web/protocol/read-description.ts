@@ -1,6 +1,5 @@
 import { readShape } from '../../codecs/schema/parse-shape.js';
 import type { FieldShape, Shape } from '../../codecs/shapes/shape.js';
-import { parseJson } from '../../codecs/values/parse-json.js';
 import type { Described } from './definitions.js';
 
 /** The maximum length of a name. It bounds how much a row can grow when its fields are renamed. */
@@ -11,7 +10,7 @@ type Json = Readonly<Record<string, unknown>>;
 /** Reads the description of a client's table; undefined if it is invalid. */
 export function readDescription(text: string): Described | undefined {
   try {
-    const { primaryKey, references, shape } = parseJson(text) as Json;
+    const { primaryKey, references, shape } = JSON.parse(text) as Json;
     return {
       primaryKey: readNames(primaryKey),
       references: (references as readonly Json[]).map(({ name, fields }) => ({

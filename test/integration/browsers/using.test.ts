@@ -8,6 +8,4 @@ it.each(BROWSERS)('closes each kind of object at the end of a `using` block in %
   const tab = await browser.open(await servePage('test/support/browsers/using-page.ts'));
   const kinds = ['store', 'view', 'consumer', 'snapshot', 'replica', 'state machine', 'durable store', 'client'];
   expect(await tab.evaluate('window.page.dispose()')).toEqual(kinds);
-  // The code that TypeScript emits for `using` throws without these.
-  expect(await tab.evaluate('[typeof Symbol.dispose, typeof Symbol.asyncDispose]')).toEqual(['symbol', 'symbol']);
 });

@@ -29,7 +29,7 @@ function bundleEntries(outdir: string): readonly (readonly [string, string])[] {
     splitting: true,
     packages: 'external',
     format: 'esm',
-    target: 'node20',
+    target: 'node26',
   });
   return entryPoints.map(({ out }) => [out, join(outdir, `${out}.js`)]);
 }
@@ -51,7 +51,7 @@ function createProject(): string {
   write('tsconfig.json', JSON.stringify({ compilerOptions: { paths } }));
   write(
     'vite.config.js',
-    `export default ${JSON.stringify({ resolve: { alias }, cacheDir: '.vite', oxc: { target: 'es2022' } })};`,
+    `export default ${JSON.stringify({ resolve: { alias }, cacheDir: '.vite', oxc: { target: 'esnext' } })};`,
   );
   return dir;
 }

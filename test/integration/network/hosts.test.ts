@@ -3,6 +3,7 @@ import type { RequestListener } from 'node:http';
 import { getRequestListener } from '@hono/node-server';
 import express from 'express';
 import { Hono } from 'hono';
+import { mount as mountInHono } from 'hono/mount';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { createStore } from '../../../src/entries/index.js';
@@ -27,7 +28,10 @@ const hosts: Record<string, { mount: (handler: ServerHandler) => RequestListener
     mount: (handler) => express().use(express.json()).use('/api', nodeHandler(handler)),
     start: underApi,
   },
-  'in Hono': { mount: (handler) => getRequestListener(new Hono().mount('/api', handler).fetch), start: underApi },
+  'in Hono': {
+    mount: (handler) => getRequestListener(new Hono().all('/api/*', mountInHono(handler)).fetch),
+    start: underApi,
+  },
 };
 
 describe.each(Object.entries(hosts))('a server %s', (_, { mount, start }) => {

@@ -5,16 +5,14 @@ import { describe, expect, it } from 'vitest';
 
 import { buildProgram } from '../../support/processes/build-program.js';
 
-/** Node 26 has Temporal, unless it was built without Rust. Earlier versions have it behind a flag. */
-const FLAGS = 'Temporal' in globalThis ? [] : ['--harmony-temporal'];
-const node = async (...args: string[]) => (await promisify(execFile)(process.execPath, [...FLAGS, ...args])).stdout;
-const hasTemporal = (await node('--print', 'typeof Temporal')).trim() === 'object';
+const node = async (...args: string[]) => (await promisify(execFile)(process.execPath, args)).stdout;
 
 async function run(mode: string): Promise<{ outcomes: unknown[]; bare: string; warnings: string[] }> {
   return JSON.parse(await node(await buildProgram('test/support/processes/temporal-program.ts'), mode)) as never;
 }
 
-describe.runIf(hasTemporal)('Temporal.Now', () => {
+// Some builds of Node 26 have no Temporal: see src/features/past-states/timeline/time-zone.ts.
+describe.runIf('Temporal' in globalThis)('Temporal.Now', () => {
   it('gets a warning in a fold, a command and a migration step, and changes no outcome', async () => {
     const { outcomes, warnings } = await run('development');
     expect(outcomes).toEqual([true, true, true, true, true, true]);

@@ -55,6 +55,6 @@ export function installPackage(tarball: string, folder: string, programs: readon
   installWithNpm(folder, 'install', tarball, ...peers);
   execFileSync('npm', ['exec', '--offline', '--', 'memoir-raftd', 'build'], { cwd: folder });
   // Without the paths of tsconfig.json, which lead to the sources.
-  const options = { bundle: true, format: 'esm', packages: 'external', target: 'node20', tsconfigRaw: {} } as const;
+  const options = { bundle: true, format: 'esm', packages: 'external', target: 'node26', tsconfigRaw: {} } as const;
   buildSync({ ...options, entryPoints: [...programs], entryNames: '[name]', outdir: folder });
 }

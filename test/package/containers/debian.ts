@@ -1,20 +1,21 @@
 import { cpSync, existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 
 import { shell } from '../cluster/starter/project.js';
 
 /** npm's default, with which `npm ci` needs only the tarballs from its cache. */
 export const WITH_ADDRESSES = { npm_config_omit_lockfile_registry_resolved: 'false' };
 
-/** Returns a script that fills a folder with Debian, Node and its OpenSSL. npm installs only from /var/cache/npm. */
+/** Returns a script that fills a folder with Debian and this process's Node. npm installs only from /var/cache/npm. */
 export function copyDebian(root: string): string {
-  const { MEMOIR_DEBIAN, MEMOIR_NODE } = process.env;
-  if (!MEMOIR_DEBIAN || !MEMOIR_NODE) throw new Error('Run these tests with ".ci/run images systemd".');
+  const { MEMOIR_DEBIAN } = process.env;
+  if (!MEMOIR_DEBIAN) throw new Error('Run these tests with ".ci/run images systemd".');
   return `
     cp -a ${MEMOIR_DEBIAN}/. ${root}
-    cp -a ${MEMOIR_NODE}/{bin,lib} ${root}/usr/local
+    mkdir -p ${root}/usr/local/lib/node_modules
+    cp -a ${dirname(process.execPath)}/{node,npm,npx} ${root}/usr/local/bin
+    cp -a ${dirname(process.execPath)}/../lib/node_modules/npm ${root}/usr/local/lib/node_modules
     ln -s /usr/local/bin/node ${root}/usr/bin/node
-    chmod 755 ${root}/root # this OpenSSL looks for its settings where it was installed, and fails if it may not
     mkdir -p -m 1777 ${root}/var/cache/npm
     echo localhost > ${root}/etc/hostname
     echo 127.0.0.1 localhost > ${root}/etc/hosts

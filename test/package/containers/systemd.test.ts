@@ -135,7 +135,7 @@ it('serves no empty store if the volume is not in fstab, and serves again once i
     'systemctl stop tasks tasks-backup; umount /srv/tasks/data; chown tasks: /srv/tasks/data; : > /etc/fstab',
   );
   await machine.reboot();
-  await expect.poll(journal, PATIENTLY).toContain('NO RELEASE IS SERVING');
+  await expect.poll(() => journal(), PATIENTLY).toContain('NO RELEASE IS SERVING');
   expect(await writer.add()).toBe(503);
 
   await machine.run(`echo '${FSTAB}' > /etc/fstab; systemctl daemon-reload; systemctl restart tasks tasks-backup`);
@@ -153,7 +153,7 @@ it('restores the moment before a bad deploy into the mount point', async () => {
   await asAdmin(stop!);
   await asTasks(lines.join('\n'));
   await asAdmin(start!);
-  await expect.poll(journal, PATIENTLY).toContain('the data were restored or replaced');
+  await expect.poll(() => journal(), PATIENTLY).toContain('the data were restored or replaced');
   await asTasks(`${lines[0]}\n${deploy}`);
 
   writer.acknowledged = good;

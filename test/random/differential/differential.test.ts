@@ -3,7 +3,7 @@
  * kind of index that both support. Transactions write and read, and are committed, rolled back or run dry; views stay
  * open, and iterators return a few rows at a time, while other transactions run. See README.md.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { randomSeed } from '../../support/random/random-seed.js';
@@ -36,12 +36,17 @@ async function differenceOf(one: History, tally?: Tally): Promise<string | undef
 /** Runs random histories. fast-check shrinks the values of a failing one; `shrink` then removes steps. */
 async function expectEqualResults(seed: number, numRuns: number): Promise<Tally> {
   const tally = new Tally();
-  const { counterexample } = await fc.check(
-    fc.asyncProperty(history, async (one) => (await differenceOf(one, tally)) === undefined),
-    { seed, numRuns },
-  );
-  if (counterexample === null) return tally;
-  const { keep, steps } = await shrink(counterexample[0], async (one) => (await differenceOf(one)) !== undefined);
+  let failing: History | undefined;
+  const agrees = async (one: History) => {
+    if ((await differenceOf(one, tally)) === undefined) return true;
+    failing = one; // the last one is the smallest
+    return false;
+  };
+  await fc.assert(fc.property(history, agrees), { seed, numRuns }).catch((error: unknown) => {
+    if (failing === undefined) throw error;
+  });
+  if (failing === undefined) return tally;
+  const { keep, steps } = await shrink(failing, async (one) => (await differenceOf(one)) !== undefined);
   const lines = steps.map((step, i) => `  ${i} ${JSON.stringify(step)}`);
   const difference = await differenceOf({ keep, steps });
   expect.fail(

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import { forms, type IndexForm, type Row, type TableName } from './schema.js';
 import { partOf, patchOf, prefixOf, rowOf } from './values.js';

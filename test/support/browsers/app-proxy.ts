@@ -5,6 +5,7 @@ import { text } from 'node:stream/consumers';
 import { expect, onTestFinished } from 'vitest';
 
 import { listen } from '../network/listen.js';
+import { withCurrentFeatures } from './current-features.js';
 
 /** Runs before the script of the page. WebDriver has no command that returns the errors of a page. */
 const REPORTER = `{
@@ -14,6 +15,10 @@ const REPORTER = `{
   console.error = report;
 }
 `;
+
+async function* prepareScript(script: AsyncIterable<Buffer>): AsyncGenerator<string> {
+  yield REPORTER + (await withCurrentFeatures(await text(script)));
+}
 
 /**
  * An HTTP/1.1 proxy for an application, until the end of the test, which fails if a page throws or logs an error.
@@ -70,8 +75,8 @@ export class AppProxy {
     const forwarded = send(`${this.#target}${url!}`, { method, headers, agent: false }, (answer) => {
       const { 'content-length': _length, connection: _connection, ...others } = answer.headers;
       response.writeHead(answer.statusCode!, others);
-      if (url === '/page.js') response.write(REPORTER);
-      pipeline(answer, response, () => {});
+      if (url === '/page.js') pipeline(answer, prepareScript, response, () => {});
+      else pipeline(answer, response, () => {});
     });
     request.pipe(forwarded).on('error', () => response.destroy());
     response.on('close', () => forwarded.destroy());

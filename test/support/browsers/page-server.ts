@@ -4,6 +4,7 @@ import { build } from 'esbuild';
 
 import { listen } from '../network/listen.js';
 import { root } from '../repository/repository.js';
+import { withCurrentFeatures } from './current-features.js';
 
 /**
  * Serves a page that runs a script, until the end of the test, and returns its URL. A request for `/clear` makes the
@@ -13,17 +14,12 @@ import { root } from '../repository/repository.js';
  */
 export async function servePage(script: string): Promise<string> {
   const entryPoints = [join(root, script)];
-  const { outputFiles } = await build({
-    entryPoints,
-    bundle: true,
-    globalName: 'page',
-    target: 'es2022',
-    write: false,
-  });
+  const { outputFiles } = await build({ entryPoints, bundle: true, globalName: 'page', write: false });
+  const code = await withCurrentFeatures(outputFiles[0]!.text);
   return listen(({ url }, response) => {
     const isScript = url === '/page.js';
     if (url === '/clear') response.setHeader('clear-site-data', '"storage"');
     response.writeHead(200, { 'content-type': `text/${isScript ? 'javascript' : 'html'}; charset=utf-8` });
-    response.end(isScript ? outputFiles[0]!.text : '<!doctype html><script src="/page.js"></script>');
+    response.end(isScript ? code : '<!doctype html><script src="/page.js"></script>');
   });
 }

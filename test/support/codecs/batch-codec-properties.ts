@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect } from 'vitest';
 
@@ -162,8 +162,8 @@ function expectBatch(read: AnyBatch, expected: AnyBatch): void {
 }
 
 /** Decoded batches equal the encoded ones, and equal batches have equal bytes. */
-export function checkBatchRoundTrip(codec: ByteCodec): void {
-  fc.assert(
+export async function checkBatchRoundTrip(codec: ByteCodec): Promise<void> {
+  await fc.assert(
     fc.property(given, (one) => {
       const row = t.type({ id: t.string, v: one.sample.codec });
       const [tables, events] = [tablesOf(row), eventsOf(row)];
@@ -184,11 +184,11 @@ export function checkBatchRoundTrip(codec: ByteCodec): void {
 }
 
 /** The selected parts of a batch are those of the whole batch, also if its bytes were changed. */
-export function checkSelectedParts(codec: ByteCodec): void {
+export async function checkSelectedParts(codec: ByteCodec): Promise<void> {
   const selected = selections(['plain', 'events', 'gone'], ['Happened', 'Gone']);
   let count = 0;
   let declined = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(given, selected, fc.nat(), fc.nat(255), (one, selection, at, byte) => {
       const row = t.type({ id: t.string, v: one.sample.codec });
       const tables = tablesOf(row);
@@ -225,9 +225,9 @@ function unlessDamaged(decode: () => AnyBatch): AnyBatch | undefined {
 }
 
 /** Truncated or changed bytes decode to a batch, or fail with `Damaged`. */
-export function checkDamagedBatches(codec: ByteCodec): void {
+export async function checkDamagedBatches(codec: ByteCodec): Promise<void> {
   const change = fc.tuple(fc.nat(), fc.oneof(fc.nat(255), fc.constantFrom(0xff, 0x80, 0xfe, 0, 1)));
-  fc.assert(
+  await fc.assert(
     fc.property(given, fc.array(change, { maxLength: 9 }), fc.nat(), (one, changes, cut) => {
       const row = t.type({ id: t.string, v: one.sample.codec });
       const [tables, events] = [tablesOf(row), eventsOf(row)];
@@ -252,8 +252,8 @@ export function checkDamagedBatches(codec: ByteCodec): void {
 }
 
 /** After fields, tables and event types were added and removed, old batches decode to rows of the new schema. */
-export function checkBatchesAfterSchemaChange(codec: ByteCodec): void {
-  fc.assert(
+export async function checkBatchesAfterSchemaChange(codec: ByteCodec): Promise<void> {
+  await fc.assert(
     fc.property(given, samples, (one, { codec: added }) => {
       const row = t.type({ id: t.string, v: one.sample.codec });
       const [tables, events] = [tablesOf(row), eventsOf(row)];

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 
 import { bytes, date } from '../../../src/codecs/values/date-and-bytes.js';

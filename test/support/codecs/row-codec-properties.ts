@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect } from 'vitest';
 
@@ -8,7 +8,6 @@ import { ByteWriter } from '../../../src/codecs/bytes/byte-writer.js';
 import { writeCanonical } from '../../../src/codecs/values/canonical-bytes.js';
 import type { Codec } from '../../../src/codecs/values/codec.js';
 import { equalPlain } from '../../../src/codecs/values/equality.js';
-import { toHex } from '../../../src/codecs/bytes/hex.js';
 import { ValueError } from '../../../src/codecs/bytes/value-error.js';
 import { normalizer } from '../../../src/codecs/values/validate-and-copy.js';
 import { shapeOf } from '../../../src/codecs/shapes/shape-from-codec.js';
@@ -91,8 +90,8 @@ export function expectEqualRows(read: unknown, row: unknown): void {
 }
 
 /** Decoded rows equal the encoded ones. */
-export function checkRoundTrip(codec: ByteCodec): void {
-  fc.assert(
+export async function checkRoundTrip(codec: ByteCodec): Promise<void> {
+  await fc.assert(
     fc.property(shapedRows, ({ shape, rows: given }) => {
       const coder = codec.coder(shape, 'tests');
       const to = new ByteWriter(1);
@@ -106,8 +105,8 @@ export function checkRoundTrip(codec: ByteCodec): void {
 }
 
 /** Equal rows have equal bytes, whatever the order of their properties. */
-export function checkCanonicalBytes(codec: ByteCodec): void {
-  fc.assert(
+export async function checkCanonicalBytes(codec: ByteCodec): Promise<void> {
+  await fc.assert(
     fc.property(shapedRows, ({ shape, rows: given }) => {
       for (const row of given) expect(encodeRow(codec, shape, reversed(row))).toEqual(encodeRow(codec, shape, row));
     }),
@@ -116,8 +115,8 @@ export function checkCanonicalBytes(codec: ByteCodec): void {
 }
 
 /** A row has the same bytes if it is written together with its canonical encoding. */
-export function checkBothEncodings(codec: ByteCodec): void {
-  fc.assert(
+export async function checkBothEncodings(codec: ByteCodec): Promise<void> {
+  await fc.assert(
     fc.property(shapedRows, ({ shape, rows: given }) => {
       const { write, writeWithCanonical } = codec.coder(shape, 'tests');
       if (shape.kind === 'record') expect(writeWithCanonical).toBeDefined();
@@ -155,15 +154,15 @@ export function checkBothEncodingsOfTexts(codec: ByteCodec): void {
         writeCanonical(row, canonical!);
         writeWithCanonical!(row, both!, bothCanonical!);
       }
-      expect(toHex(both!.since(0))).toBe(toHex(to!.since(0)));
-      expect(toHex(bothCanonical!.since(0))).toBe(toHex(canonical!.since(0)));
+      expect(both!.since(0).toHex()).toBe(to!.since(0).toHex());
+      expect(bothCanonical!.since(0).toHex()).toBe(canonical!.since(0).toHex());
     }
 }
 
 /** Truncated or changed bytes decode to a row or fail with `Damaged`, and no byte after their end is read. */
-export function checkDamagedBytes(codec: ByteCodec): void {
+export async function checkDamagedBytes(codec: ByteCodec): Promise<void> {
   const change = fc.tuple(fc.nat(), fc.oneof(fc.nat(255), fc.constantFrom(0xff, 0x80, 0, 1)));
-  fc.assert(
+  await fc.assert(
     fc.property(shapedRows, fc.array(change, { maxLength: 12 }), fc.nat(), ({ shape, rows: given }, changes, cut) => {
       const { read } = codec.coder(shape, 'tests');
       for (const row of given) {

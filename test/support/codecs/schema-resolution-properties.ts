@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect } from 'vitest';
 
@@ -23,11 +23,11 @@ function shapesOf(...codecs: readonly t.Mixed[]): Shape[] {
 }
 
 /** Rows written with one schema can be read with a compatible one, in its normal form. */
-export function checkSchemaResolution(codec: ByteCodec): void {
+export async function checkSchemaResolution(codec: ByteCodec): Promise<void> {
   const samples = evolutions.chain((evolution) =>
     fc.record({ evolution: fc.constant(evolution), given: fc.array(evolution.values, { maxLength: 4 }) }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(samples, ({ evolution, given }) => {
       const [before, after] = [t.type({ f: evolution.writer }), t.type({ f: evolution.reader })];
       const [writer, reader] = shapesOf(before, after);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import type { AnyBatch, AnyChange } from '../../../src/log/batch.js';
 import type { BatchSelection } from '../../../src/log/history/batch-selection.js';

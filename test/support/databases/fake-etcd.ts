@@ -57,7 +57,7 @@ export async function node(...answers: readonly (readonly [Method, readonly Answ
   const sessions = new Set<ServerHttp2Session>();
   server.on('session', (session) => void sessions.add(session));
   const refusing = new Set<unknown>();
-  server.on('stream', (stream, { ':path': path }) => {
+  server.on('stream', (stream: ServerHttp2Stream, { ':path': path }) => {
     stream.on('error', () => undefined); // the client ends some calls
     const { method, all } = left.get(path!)!;
     const answer = refusing.has(stream.session) || all.length === 1 ? all[0]! : all.shift()!;

@@ -6,7 +6,7 @@ type Connection = Omit<Sqlite, 'prepare'> & {
 
 const Database = openSqlite().constructor as new (path: string) => Connection;
 
-/** Opens a database with the better-sqlite3 of the differential tests. */
+/** Opens a database with better-sqlite3. */
 export function openSqliteFile(path = ':memory:'): Connection {
   const connection = new Database(path);
   connection.defaultSafeIntegers();

@@ -13,7 +13,7 @@ import type { BoardWindow } from './board-page.js';
 /** Returns a function that serves the page of the board, and leaves `/api` to another listener. */
 export async function buildSite(): Promise<(api: RequestListener) => RequestListener> {
   const entryPoints = [join(root, 'test/support/network/board-page.ts')];
-  const { outputFiles } = await build({ entryPoints, bundle: true, format: 'esm', target: 'es2022', write: false });
+  const { outputFiles } = await build({ entryPoints, bundle: true, format: 'esm', target: 'esnext', write: false });
   return (api) => (request, response) => {
     if (request.url!.startsWith('/api/')) return api(request, response);
     const isScript = request.url === '/page.js';

@@ -49,7 +49,7 @@ async function bundle(input: string[], outDir: string): Promise<void> {
     build: {
       ssr: true,
       outDir,
-      target: 'node20',
+      target: 'node26',
       rolldownOptions: { input, output: { entryFileNames: '[name].mjs', chunkFileNames: '[name]-[hash].mjs' } },
     },
     ssr: { noExternal: true, external: ['esbuild'] }, // esbuild refuses to run from a bundle

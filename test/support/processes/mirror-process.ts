@@ -11,7 +11,7 @@ import { ALL, bank } from '../mirror/bank.js';
 import { TestRandom } from '../random/test-random.js';
 
 const [dir, seed, address, schema] = process.argv.slice(2) as [string, string, string, string?];
-const load = createRequire(resolve('test/random/differential/sql/package.json'));
+const load = createRequire(resolve('package.json'));
 
 function connect() {
   if (schema !== undefined)

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /**
  * Any character, as a unit of `fc.string`. For its own unit `binary`, fast-check makes a table of all characters, which

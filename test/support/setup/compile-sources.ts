@@ -36,7 +36,7 @@ export async function setup(): Promise<void> {
       .filter(isOutdated),
     outbase: SOURCES,
     outdir: COMPILED,
-    target: 'node20',
+    target: 'node26',
     sourcemap: 'linked',
     sourcesContent: false,
     write: false,

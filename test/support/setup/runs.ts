@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 // Configures the number of runs of each property test, and their seed. By default there are few runs, always with the
 // same seed. With MEMOIR_RUNS=1000 there are 1000, with a random seed. fast-check prints the seed of a failure; set

@@ -2,7 +2,6 @@ import * as t from 'io-ts';
 import { onTestFinished, vi } from 'vitest';
 
 import { MemoirError, projection, table } from '../../../src/entries/index.js';
-import { deferred } from '../../../src/platform/async/promises.js';
 import { platform } from '../../../src/platform/platform.js';
 import { SLICE_MS } from '../../../src/platform/scheduling/time-slices.js';
 
@@ -40,8 +39,8 @@ export function centsIn(db: object, name = 'spent'): number | string {
 
 /** Stops a build at the first pause after its twentieth call of `onFold`, until `release`. */
 export function holdBuild() {
-  const reached = deferred();
-  const released = deferred();
+  const reached = Promise.withResolvers<void>();
+  const released = Promise.withResolvers<void>();
   const { pause, elapsed } = platform;
   let folds = 0;
   let skippedMs = 0;

@@ -1,5 +1,5 @@
 // Compares readers that select with readers of whole batches, on a random history of two releases with erasures.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { lastValueFrom, toArray } from 'rxjs';
 import { expect } from 'vitest';
 import * as z from 'zod';

@@ -54,7 +54,7 @@ export function bundle(contents: string, resolveDir = join(root, 'src/entries'))
     stdin: { contents, resolveDir },
     bundle: true,
     format: 'cjs',
-    target: 'es2022',
+    target: 'esnext',
     external: Object.keys(PACKAGES),
     write: false,
   });

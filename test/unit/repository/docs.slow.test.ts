@@ -83,7 +83,6 @@ describe.skipIf(blocks.length === 0)('the code in the documentation', () => {
       ...Object.keys(manifest.exports).map((name) => name.replace('.', 'memoir')),
       ...Object.keys(manifest.peerDependencies),
       '@opentelemetry/api',
-      '@opentelemetry/sdk-trace-node',
       'io-ts-types',
       'zod',
       'zod/v3',
@@ -93,7 +92,6 @@ describe.skipIf(blocks.length === 0)('the code in the documentation', () => {
       'croner',
       'minisearch',
       'xstate',
-      'cloudevents',
     ];
     const problems = live.flatMap((block) =>
       parse({ path: `${block.name}.ts`, text: block.code }).imports.flatMap(({ specifier }) =>

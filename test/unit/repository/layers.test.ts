@@ -57,7 +57,6 @@ const EXCLUDED: Record<string, string[]> = {
 const RESTRICTED: Record<string, string[]> = {
   avsc: ['codecs/avro'],
   '@noble': ['codecs/bytes'],
-  '@scure': ['codecs/bytes'],
   'fp-ts': ['tools/fp'],
   'fast-check': ['tools/testing'],
   '@nats-io': ['storage/jetstream'],

@@ -3,7 +3,6 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 
 import { createStore } from '../../../src/entries/index.js';
 import { serve } from '../../../src/entries/server.js';
-import { deferred } from '../../../src/platform/async/promises.js';
 import { DrainingServer } from '../../../src/tools/lifecycle/draining-server.js';
 import type { ServerRoutes } from '../../../src/tools/lifecycle/server-types.js';
 import { authenticate, servedTables as tables } from '../../support/servers/served-bank.js';
@@ -35,9 +34,9 @@ async function start(routes: ServerRoutes) {
 }
 
 it('waits for an Express route that starts during the drain, and answers before it works', async () => {
-  const entered = deferred();
-  const admitted = deferred();
-  const work = deferred();
+  const entered = Promise.withResolvers<void>();
+  const admitted = Promise.withResolvers<void>();
+  const work = Promise.withResolvers<void>();
   const app = express();
   app.use(async (_request, _response, next) => {
     entered.resolve();
@@ -61,7 +60,7 @@ it('waits for an Express route that starts during the drain, and answers before 
 
 it("marks its refusals and the handler's, but not the 503 of a route", async () => {
   const entered = vi.fn<() => void>();
-  const work = deferred();
+  const work = Promise.withResolvers<void>();
   const { send, drain } = await start(async (request, response, next) => {
     entered();
     await work.promise;
@@ -90,7 +89,7 @@ it.each([
   ['POST', false],
   ['GET', true],
 ])('hands over during an unfinished answer to %s: %s', async (method, handsOver) => {
-  const work = deferred();
+  const work = Promise.withResolvers<void>();
   const app = express().use((_request, response) => {
     response.write('working');
     void work.promise.then(() => response.end());

@@ -1,7 +1,6 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import { compareKeys, type Key } from '../../../codecs/keys/key.js';
 import type { AnyChange } from '../../../log/batch.js';
-import { getOrInsert } from '../../../platform/collections/maps.js';
 import type { TableIndex } from '../../indexes/table-index.js';
 import { compareIntervals, IntervalTree, type IntervalEntry } from './interval-tree.js';
 import type { Read } from '../read-set.js';
@@ -19,8 +18,8 @@ export class ReadRanges<O> {
 
   add({ index, interval }: Read, reader: O): ReadRange<O> {
     const { table } = index.place;
-    const trees = getOrInsert(this.#trees, table, () => new Map());
-    const tree = getOrInsert(trees, index, () => new IntervalTree());
+    const trees = this.#trees.getOrInsertComputed(table, () => new Map());
+    const tree = trees.getOrInsertComputed(index, () => new IntervalTree());
     return { tree, entry: tree.add(interval, reader) };
   }
 

@@ -9,7 +9,6 @@ import type { ResolvedDefinition } from '../../../codecs/schema-history/resolved
 import { allFieldNodes } from '../../../codecs/schema-history/field-node.js';
 import { findIdentity } from '../../../codecs/schema-history/schema-history.js';
 import type { TableSchema } from '../../../codecs/schema/store-schema.js';
-import { getOrInsert } from '../../../platform/collections/maps.js';
 import { sharesName, withoutValues } from './dropped-values.js';
 import { fixedTextsOf, type FixedTexts } from '../texts/fixed-texts.js';
 import { inlineName, splitInline } from './inline-values.js';
@@ -79,7 +78,7 @@ export function storedNames(mapping: SchemaMapping): StoredNames {
     isDroppedAs: (stored, table) => isDroppedAs(mapping, stored, table),
     event(type, version = mapping.written.events?.find(({ name }) => name === type)?.version ?? 1) {
       const key = `${version} ${type}`;
-      return getOrInsert(events, key, () => storedEventType(mapping, type, version));
+      return events.getOrInsertComputed(key, () => storedEventType(mapping, type, version));
     },
   };
 }

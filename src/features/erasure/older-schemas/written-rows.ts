@@ -7,7 +7,6 @@ import { getOwn } from '../../../codecs/values/plain-data.js';
 import type { LogEntry, WrittenSchema } from '../../../log/byte-log.js';
 import { BatchDecoder } from '../../../log/format/batch-coder.js';
 import { codecOf, schemaInNotes } from '../../../log/format/schema-notes.js';
-import { getOrInsert } from '../../../platform/collections/maps.js';
 import { fixedTextsOf } from '../texts/fixed-texts.js';
 import { withInline } from './inline-values.js';
 import { isDroppedAs, storedFields } from './stored-names.js';
@@ -32,7 +31,7 @@ type ReadRows = (body: Uint8Array) => readonly WrittenRow[];
 export function writtenRowFinder(table: string, codec: ByteCodec, current: CurrentSchema) {
   const readers = new Map<string, ReadRows>();
   return ({ body, schema }: LogEntry): readonly WrittenRow[] => {
-    return getOrInsert(readers, schema.fingerprint, () => readerOf(schema, table, codec, current))(body);
+    return readers.getOrInsertComputed(schema.fingerprint, () => readerOf(schema, table, codec, current))(body);
   };
 }
 

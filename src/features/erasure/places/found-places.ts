@@ -1,4 +1,3 @@
-import { getOrInsert } from '../../../platform/collections/maps.js';
 import { MemoirError } from '../../../platform/errors.js';
 import type { ErasurePlace } from '../erasure-types.js';
 import type { Link, SeenField } from './links.js';
@@ -107,7 +106,7 @@ function lacksBy(place: string, { certain }: Found, { eraseIn }: NamedPlaces): b
 
 function addTo(all: Map<string, Found>, place: Place, { offset, row }: Site): Found {
   const owner = typeof place === 'string' ? place : place[0];
-  const found = getOrInsert(all, nameOf(place), (): Found => ({
+  const found = all.getOrInsertComputed(nameOf(place), (): Found => ({
     owner,
     sites: new Map(),
     options: new Set(),

@@ -2,7 +2,6 @@
 
 import type { Shape } from '../../../codecs/shapes/shape.js';
 import { copyPlain, isPlainObject } from '../../../codecs/values/plain-data.js';
-import { groupBy } from '../../../platform/collections/maps.js';
 import { checkOptions, MemoirError, show } from '../../../platform/errors.js';
 import type { ErasureParts } from '../erasure-parts.js';
 import { followersOf } from '../refolding/followers.js';
@@ -86,7 +85,7 @@ export function checkPlaces(parts: ErasureParts, row: RowPatch, eraseIn: unknown
   if (parts.settings.rules.version < 1 && named.eraseIn.some(({ place }) => place === IN_IDS))
     throw invalid('nodes of memoir 0.12 would repeat a command whose id is erased. Activate a newer release');
   // A place can be listed again, as when the advice of a refusal is added.
-  const merged = Array.from(groupBy(named.eraseIn, ({ place }) => place).values(), (all) =>
+  const merged = Array.from(Map.groupBy(named.eraseIn, ({ place }) => place).values(), (all) =>
     all.reduce((a, b) => ({ ...a, ...b, ...(a.by && b.by && { by: [...new Set([...a.by, ...b.by])] }) })),
   );
   for (const { place, by = [] } of merged)

@@ -3,7 +3,6 @@ import { equalPlain } from '../../../codecs/values/equality.js';
 import { getOwn } from '../../../codecs/values/plain-data.js';
 import { withUnknownFields } from '../../../codecs/values/unknown-fields.js';
 import type { AnyBatch } from '../../../log/batch.js';
-import { getOrInsert } from '../../../platform/collections/maps.js';
 import { referencedKey } from '../../references/references.js';
 import type { ErasureParts } from '../erasure-parts.js';
 import type { StoredTable } from '../older-schemas/stored-names.js';
@@ -55,7 +54,7 @@ export class TablePlaces {
       if (!this.#places.losesField([table, field], value, link, fixedTextsOf(shape))) continue;
       const replacement = this.#places.replacement([table, field], row, shape);
       const patch = { table, key, fields: [replacement], where: [[field, value] as const] };
-      const known = getOrInsert(this.#patches, rowId(table, key), () => []);
+      const known = this.#patches.getOrInsertComputed(rowId(table, key), () => []);
       if (!equalPlain(value, replacement[1]) && !known.some((one) => equalPlain(one, patch))) known.push(patch);
     }
   }

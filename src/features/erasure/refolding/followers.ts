@@ -1,7 +1,6 @@
 // The background projections of each store, which its erasures must reach.
 
 import type { HistoryStamp } from '../../../log/history/history-stamp.js';
-import { getOrInsert } from '../../../platform/collections/maps.js';
 import type { ProjectionDefinition } from '../../../projections/definition/projection.js';
 import { canBuild } from '../../../projections/new-build.js';
 import type { OlderBatches } from '../../../projections/refolded-batches.js';
@@ -23,7 +22,7 @@ const sources = new WeakMap<ErasureParts, ErasureParts>();
 
 /** Returns a function that removes the follower. */
 export function addFollower(follower: FollowerParts): () => void {
-  const all = getOrInsert(followers, follower.source, () => new Set<FollowerParts>()).add(follower);
+  const all = followers.getOrInsertComputed(follower.source, () => new Set<FollowerParts>()).add(follower);
   sources.set(follower.parts, follower.source);
   return () => void all.delete(follower);
 }

@@ -10,7 +10,6 @@ import type { Engine } from '../../../engine/tables/engine.js';
 import type { AnyChange } from '../../../log/batch.js';
 import type { OffsetRange } from '../../../log/history/archive.js';
 import type { IncompleteRange, RemovalRange } from '../../../log/system-catalog/incomplete-ranges.js';
-import { getOrInsert } from '../../../platform/collections/maps.js';
 import type { ProjectionDefinition } from '../../../projections/definition/projection.js';
 import { changeOf } from '../../../txn/writes/row-change.js';
 import type { ErasureParts } from '../erasure-parts.js';
@@ -171,7 +170,7 @@ export class VersionComparison {
   /** Call for a change whose `before` stays. If its `after` goes, the rewritten log has a deletion in its place. */
   #trackDeletion(id: string, { table, after }: AnyChange, offset: number): void {
     const { projectionPast } = this.#parts.parts;
-    if (this.#removed.has(id)) getOrInsert(this.#removals, table, () => new OffsetRuns()).add(offset);
+    if (this.#removed.has(id)) this.#removals.getOrInsertComputed(table, () => new OffsetRuns()).add(offset);
     else if (after === undefined && !projectionPast.incomplete.hasRemovals(table, offset))
       this.#removals.get(table)?.end();
   }

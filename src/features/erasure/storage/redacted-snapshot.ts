@@ -8,7 +8,6 @@ import {
   type SnapshotSink,
 } from '../../../log/format/snapshot-decoder.js';
 import type { VerifyingSink } from '../../../log/format/snapshot-verifier.js';
-import { getOrInsert } from '../../../platform/collections/maps.js';
 import { NO_ROWS } from '../../snapshots/snapshot-loader.js';
 import type { StoredNames } from '../older-schemas/stored-names.js';
 import type { Redactor } from '../redacting/redactor.js';
@@ -61,7 +60,7 @@ export class RedactedSnapshot implements VerifyingSink {
 
   row(row: Row, of: TableReader): void {
     if (of.table === undefined) return;
-    const changes = getOrInsert(this.#tables, of.table, () => ({ count: 0, replaced: new Map() }));
+    const changes = this.#tables.getOrInsertComputed(of.table, () => ({ count: 0, replaced: new Map() }));
     const redacted = this.#redactor.row(of.table, of.keyOf(row), row, this.#file.offset, this.#names);
     if (redacted !== row) changes.replaced.set(changes.count, redacted);
     this.isChanged ||= redacted !== row;

@@ -1,6 +1,5 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import type { TableHistory } from '../../../codecs/definitions/table-history.js';
-import { getOrInsert } from '../../../platform/collections/maps.js';
 import type { StoredRule } from '../../recorded-commands/stored-record.js';
 import type { ErasureParts } from '../erasure-parts.js';
 import { erasingPatches, replacementsFor } from './declared-fields.js';
@@ -49,6 +48,6 @@ export class RecordedRules {
   }
 
   #historyOf(table: string): TableHistory | undefined {
-    return getOrInsert(this.#histories, table, () => this.#tables.get(table)?.definition.history?.());
+    return this.#histories.getOrInsertComputed(table, () => this.#tables.get(table)?.definition.history?.());
   }
 }

@@ -1,6 +1,5 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import type { AnyBatch, AnyChange } from '../../../log/batch.js';
-import { groupBy } from '../../../platform/collections/maps.js';
 import type { Engine } from '../../../engine/tables/engine.js';
 import { referencedKey, type References, type TableReference } from '../../references/references.js';
 import { EVERYTHING, rowSearch } from '../texts/byte-search.js';
@@ -83,7 +82,7 @@ export class Referrers {
         this.#findRanges(batch, ids);
         const all = this.#referrersIn(batch);
         const wanted = all.filter(({ target }) => ids.has(target));
-        const deleted = wanted.some(isCascade) ? groupBy(all.filter(isCascade), ({ target }) => target) : undefined;
+        const deleted = wanted.some(isCascade) ? Map.groupBy(all.filter(isCascade), ({ target }) => target) : undefined;
         for (const one of wanted) found.push([one, isCascade(one) ? withDescendants(one, deleted!) : []]);
       };
       const search = rowSearch(level.map(({ table, key }) => ({ table: tables.get(table)!, key })));

@@ -4,7 +4,6 @@ import { equalPlain } from '../../../codecs/values/equality.js';
 import { copyPlain, getOwn, setOwn } from '../../../codecs/values/plain-data.js';
 import { tupleOf, type AnyChange } from '../../../log/batch.js';
 import { binarySearch } from '../../../platform/collections/binary-search.js';
-import { getOrInsert } from '../../../platform/collections/maps.js';
 import type { OpenTransaction } from '../../../txn/transaction.js';
 import { changeOf } from '../../../txn/writes/row-change.js';
 import { keyId, rowId, type FieldValue, type RowPatch } from './erasure-plan.js';
@@ -27,11 +26,11 @@ export class RowPatches {
 
   add(patch: RowPatch): void {
     const { table, key } = patch;
-    const byKey = getOrInsert(this.#byRow, table, () => new Map<string, RowPatch[]>());
-    const ofRow = getOrInsert(byKey, keyId(table, key), () => []);
+    const byKey = this.#byRow.getOrInsertComputed(table, () => new Map<string, RowPatch[]>());
+    const ofRow = byKey.getOrInsertComputed(keyId(table, key), () => []);
     if (ofRow.length > 0 && !precedes(ofRow.at(-1)!, patch)) this.#unordered.add(ofRow);
     ofRow.push(patch);
-    getOrInsert(this.#bySpelling, spellingId(table, key), () => []).push(patch);
+    this.#bySpelling.getOrInsertComputed(spellingId(table, key), () => []).push(patch);
     this.all.push(patch);
   }
 

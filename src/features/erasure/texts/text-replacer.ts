@@ -1,5 +1,4 @@
 import { isPlainObject, setOwn } from '../../../codecs/values/plain-data.js';
-import { getOrInsert } from '../../../platform/collections/maps.js';
 import type { OldText } from '../targets/erasure-plan.js';
 import { WITHOUT_CODEC, type FixedTexts } from './fixed-texts.js';
 import { foldCase } from './letter-case.js';
@@ -29,7 +28,7 @@ export class TextReplacer {
   /** @param kept whole strings that never change */
   constructor(texts: readonly Replacement[], spared: readonly string[] = [], kept: readonly string[] = []) {
     this.#kept = kept;
-    for (const text of texts) getOrInsert(this.#texts, foldCase(text.old), () => []).push(text);
+    for (const text of texts) this.#texts.getOrInsertComputed(foldCase(text.old), () => []).push(text);
     this.#find = textFinder([...this.#texts.keys()]);
     for (const value of spared.map(foldCase)) for (const match of this.#find(value)) this.#spare(value, match);
   }

@@ -1,5 +1,4 @@
 import { binarySearch } from '../../../platform/collections/binary-search.js';
-import { getOrInsert } from '../../../platform/collections/maps.js';
 
 export interface Match {
   readonly at: number;
@@ -49,8 +48,8 @@ export function finderByWord(texts: readonly string[]): FindTexts {
   for (const found of texts.toSorted()) {
     const [word] = wordsIn(found);
     if (word === undefined) continue;
-    const groups = getOrInsert(byWord, word[0], () => new Map());
-    getOrInsert(groups, word.index, () => []).push(found);
+    const groups = byWord.getOrInsertComputed(word[0], () => new Map());
+    groups.getOrInsertComputed(word.index, () => []).push(found);
   }
   return (text) => {
     const matches: Match[] = [];

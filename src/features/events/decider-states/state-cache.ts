@@ -1,7 +1,6 @@
 import { isPlainObject } from '../../../codecs/values/plain-data.js';
 import type { RetainedLog } from '../../../log/history/retained-log.js';
 import { detached } from '../../../platform/async/async-context.js';
-import { getOrInsert } from '../../../platform/collections/maps.js';
 import { heap, HEAP_SHARE } from '../../../platform/runtime/heap.js';
 import type { Committer } from '../../../txn/commit/committer.js';
 
@@ -74,7 +73,7 @@ export class StateCache {
   idOf(by: Evolver): number | undefined {
     const parts: unknown[] = [by.evolve, by.initialState];
     for (const [name, value] of Object.entries(by)) if (name !== 'decide') parts.push(name, value);
-    const variants = getOrInsert(this.#deciders, isPlainObject(by) ? by.evolve : by, () => []);
+    const variants = this.#deciders.getOrInsertComputed(isPlainObject(by) ? by.evolve : by, () => []);
     const known = variants.find(
       (one) => one.parts.length === parts.length && one.parts.every((part, i) => Object.is(part, parts[i])),
     );

@@ -4,7 +4,6 @@ import { tupleOf, type AnyChange } from '../../../log/batch.js';
 import type { HistoryStamp } from '../../../log/history/history-stamp.js';
 import { rowId } from '../../../log/streams/net-changes.js';
 import { continued, type Steps } from '../../../platform/async/steps.js';
-import { getOrInsert } from '../../../platform/collections/maps.js';
 import { platform } from '../../../platform/platform.js';
 import type { Pacer } from '../../../platform/scheduling/pacer.js';
 import { readableAt } from '../../../engine/indexes/index-registry.js';
@@ -216,7 +215,7 @@ export class PartialState implements PastRows {
   *#lookUp(table: TableState, key: Key, id: string): Steps<Row | undefined> {
     const { name } = table;
     const loader = this.#loader!;
-    const known = getOrInsert(this.#lookedUp, name, () => ({ rows: new Map(), spentMs: 0, tableMs: undefined }));
+    const known = this.#lookedUp.getOrInsertComputed(name, () => ({ rows: new Map(), spentMs: 0, tableMs: undefined }));
     if (known.spentMs > THRESHOLDS.cheap * MS_PER_COST)
       known.tableMs ??= MS_PER_COST * (yield* loader.sources(new Map([[name, []]])))[0]!.cost;
     const isSlow = known.spentMs > (known.tableMs ?? Infinity);

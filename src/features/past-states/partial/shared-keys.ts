@@ -12,7 +12,6 @@ import { invertChange } from '../../../engine/tables/diff.js';
 import type { Engine } from '../../../engine/tables/engine.js';
 import { equalFields } from '../../../codecs/values/equality.js';
 import { NetChanges, rowId } from '../../../log/streams/net-changes.js';
-import { getOrInsert } from '../../../platform/collections/maps.js';
 import type { TableState } from '../../../engine/tables/table-state.js';
 
 /** False if the keys of a table are certainly unique from the state before a batch on. */
@@ -85,7 +84,7 @@ export class PastChanges implements Iterable<AnyChange> {
   #addToChain(change: AnyChange): void {
     const { table, key, after } = change;
     const id = rowId(table, tupleOf(key));
-    const chain = getOrInsert(this.chains, id, () => []);
+    const chain = this.chains.getOrInsertComputed(id, () => []);
     const isContinued = chain.length > 0 && isSameRow(chain.at(-1)!.after, change.before);
     const { before } = isContinued ? chain.pop()! : change;
     if ((before ?? after) !== undefined) chain.push({ table, key, kind: kindOf(before, after), before, after });

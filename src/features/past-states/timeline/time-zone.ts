@@ -1,3 +1,6 @@
+// This file uses Intl, because builds of Node 26 with the system's ICU, such as those of Homebrew and conda-forge,
+// have no Temporal (https://github.com/nodejs/node/issues/62676).
+
 import { MemoirError, show } from '../../../platform/errors.js';
 
 /** The length of a day in UTC. */

@@ -4,7 +4,7 @@ import { isCount } from '../../../core/store-settings.js';
 import { detached } from '../../../platform/async/async-context.js';
 import { Cancellation, unlessAborted } from '../../../platform/async/abort.js';
 import { checkHandled, describeLazy } from '../../../platform/async/callback-results.js';
-import { deferred, isThenable } from '../../../platform/async/promises.js';
+import { isThenable } from '../../../platform/async/promises.js';
 import { checkOptions, MemoirError, show } from '../../../platform/errors.js';
 import { platform, TIMER_MS_MAX } from '../../../platform/platform.js';
 import { backoffMs, type Backoff } from '../../../platform/scheduling/backoff.js';
@@ -250,7 +250,7 @@ function whenDone(result: unknown, signal: AbortSignal): unknown {
   if (isThenable(result)) return Promise.resolve(result).then((value) => whenDone(value, signal));
   if (describeLazy(result) === undefined) return checkHandled(result, 'effectTask');
   signal.throwIfAborted();
-  const { promise, resolve, reject } = deferred();
+  const { promise, resolve, reject } = Promise.withResolvers<void>();
   const done = unlessAborted(promise, signal, () => signal.reason as Error);
   const subscription = from(result as Observable<unknown>).subscribe({ error: reject, complete: resolve });
   return done.finally(() => subscription.unsubscribe());

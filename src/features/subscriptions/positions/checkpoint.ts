@@ -1,4 +1,3 @@
-import { parseJson } from '../../../codecs/values/parse-json.js';
 import type { Position } from '../../../log/position.js';
 import { MemoirError, show } from '../../../platform/errors.js';
 
@@ -64,7 +63,7 @@ export function writeCheckpoint(checkpoint: Checkpoint): string {
 /** @throws `OffsetInvalid` */
 export function readCheckpoint(text: unknown): Checkpoint {
   try {
-    const [format, offset, newest, at, lineage, loads, versions, ignored] = parseJson(text as string) as Stored;
+    const [format, offset, newest, at, lineage, loads, versions, ignored] = JSON.parse(text as string) as Stored;
     const isValid = typeof text === 'string' && (format as number) === 1 && Number.isSafeInteger(offset + newest);
     const lists = { loads: new Map(loads), versions: new Map(versions), ignored: [...ignored] };
     if (isValid) return { lineage, offset, newest, at: at ?? undefined, ...lists };

@@ -18,7 +18,6 @@ import { tupleOf, type AnyBatch, type AnyChange } from '../../../log/batch.js';
 import { erasedTables } from '../../../log/erasure/erasure-batch.js';
 import { isCompacted, type Position } from '../../../log/position.js';
 import { correctionOffset } from '../../../log/system-catalog/erasures.js';
-import { getOrInsert } from '../../../platform/collections/maps.js';
 import { platform } from '../../../platform/platform.js';
 import { definitionsOf } from '../../../engine/tables/engine-definitions.js';
 import { DependencyRecord } from '../../../projections/building/dependency-record.js';
@@ -132,7 +131,7 @@ function projectionsOf({ projector, log }: ProjectionParts): readonly Projection
  * rows at the same offset, if batches were erased or parked.
  */
 function openingOf({ log }: ProjectionParts): string {
-  return `${getOrInsert(openings, log, platform.lineage)} ${log.historyChanges.restores}`;
+  return `${openings.getOrInsertComputed(log, platform.lineage)} ${log.historyChanges.restores}`;
 }
 
 /** Whether a newer release added a default. Rows that this release writes get it only when the store is reopened. */

@@ -1,7 +1,7 @@
 // The option `checksum` stands for the functions of a release, which its digests do not cover. Two checksums are
 // compared only if both exist, so a program can add the option to a release that is already active.
 
-import { MemoirError, sha256, show, toHex } from '../../../core/facade.js';
+import { MemoirError, sha256, show } from '../../../core/facade.js';
 import { toJson } from '../envelope.js';
 import type { MemberStatus } from '../status-types.js';
 
@@ -17,7 +17,12 @@ export function validateChecksum(given: unknown): void {
 
 /** The 48 bits of a checksum that the state records. */
 export function checksumDigest(checksum: string): number {
-  return Number.parseInt(toHex(sha256(toJson([checksum]))).slice(0, 12), 16);
+  return Number.parseInt(
+    sha256(toJson([checksum]))
+      .toHex()
+      .slice(0, 12),
+    16,
+  );
 }
 
 /** Says which members have different checksums for a release. */

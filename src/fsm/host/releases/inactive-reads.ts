@@ -1,7 +1,7 @@
 // A query is written for the tables of one release, but runs on the state of the active one. It can then read
 // only the tables, indexes and event types that are the same in both.
 
-import { getOrInsert, MemoirError, PLANNER_READER, type AnyBatch } from '../../../core/facade.js';
+import { MemoirError, PLANNER_READER, type AnyBatch } from '../../../core/facade.js';
 import type { ReplicatedFsm } from '../../replicated-fsm.js';
 import type { GivenRelease, RunningMachine } from '../node-internals.js';
 import type { NodeRelease, Releases } from './releases.js';
@@ -102,7 +102,7 @@ export class ReadRefusals {
   /** Refuses a read that names an index which the active release lacks. */
   #reader(table: string, reader: object): object {
     const { hosted } = this.#release.encoder.setup;
-    const refused = getOrInsert(this.#indexes, table, () =>
+    const refused = this.#indexes.getOrInsertComputed(table, () =>
       hosted.indexesLackingIn(this.#machine.release.encoder.setup.hosted, table),
     );
     if (refused.length === 0) return reader;
@@ -137,7 +137,7 @@ export class ReadRefusals {
   }
 
   #refused(): Refused {
-    return getOrInsert(refusedByMachine, this.#machine, () => {
+    return refusedByMachine.getOrInsertComputed(this.#machine, () => {
       const { kept, converted } = compareReleases(this.#releases, this.#machine);
       const names = [this.#machine.release, ...this.#releases.all].flatMap(namesIn);
       return { tables: names.filter((name) => !kept.includes(name)), events: converted };

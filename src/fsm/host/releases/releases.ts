@@ -1,4 +1,4 @@
-import { json, MemoirError, sha256, show, toHex, type ByteCodec } from '../../../core/facade.js';
+import { json, MemoirError, sha256, show, type ByteCodec } from '../../../core/facade.js';
 import type { CommandRecordingOptions } from '../../../features/commands/command-types.js';
 import { hashOf } from '../../../features/commands/plain-hash.js';
 import { refuseRecordedSecrets } from '../../../features/commands/recorded-secrets.js';
@@ -186,7 +186,7 @@ function checkRelease(
 function digestOf(digests: Digests, options: AnyFsmOptions): string {
   // A member without the same `skipBackfill` would halt at the activation. Afterwards the option can be removed.
   const compared = [...Object.entries(digests).sort(([a], [b]) => (a < b ? -1 : 1)), ...skippedProjections(options)];
-  return toHex(sha256(toJson(compared))).slice(0, 16);
+  return sha256(toJson(compared)).toHex().slice(0, 16);
 }
 
 function upgradeNeeded(number: number, source: string): MemoirError {

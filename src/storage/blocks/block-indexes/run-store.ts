@@ -2,7 +2,6 @@ import { concatBytes } from '../../../codecs/bytes/byte-arrays.js';
 import { ByteReader } from '../../../codecs/bytes/byte-reader.js';
 import { ByteWriter } from '../../../codecs/bytes/byte-writer.js';
 import { ValueError } from '../../../codecs/bytes/value-error.js';
-import { parseJson } from '../../../codecs/values/parse-json.js';
 import { isLost } from '../block-chain.js';
 import type { BlockStore, Slice } from '../block-store.js';
 import { unlessErased, type ValueWriter } from '../erasure-fence.js';
@@ -148,7 +147,7 @@ function encodeHeader({ directory, ...rest }: Run): Uint8Array {
 function decodeHeader(bytes: Uint8Array): Run | undefined {
   try {
     const content = readChecked(new ByteReader(bytes));
-    const rest = parseJson(content.string()) as Omit<Run, 'directory'>;
+    const rest = JSON.parse(content.string()) as Omit<Run, 'directory'>;
     const directory: number[] = [];
     while (!content.done) directory.push(content.long());
     return { ...rest, directory };

@@ -1,5 +1,4 @@
 import { crc32c } from '../../../codecs/bytes/crc32c.js';
-import { parseJson } from '../../../codecs/values/parse-json.js';
 import { MemoirError } from '../../../platform/errors.js';
 import { readIfExists, writeAtomically } from '../files/atomic-write.js';
 import { BACKUP_RECORD } from '../files/file-names.js';
@@ -30,7 +29,7 @@ export async function readBackupRecord(disk: Disk, dir: string): Promise<BackupR
   const bytes = await readIfExists(disk, file);
   if (bytes === undefined) return undefined;
   const [text = '', crc] = new TextDecoder().decode(bytes).split('\n');
-  if (crc === checksum(text)) return parseJson(text) as BackupRecord;
+  if (crc === checksum(text)) return JSON.parse(text) as BackupRecord;
   throw new MemoirError('Damaged', `${file} is damaged: back up to a new folder`, { file, byte: 0 });
 }
 

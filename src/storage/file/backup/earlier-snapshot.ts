@@ -11,7 +11,6 @@ import { json } from '../../../codecs/json/json-codec.js';
 import { Releases } from '../../../codecs/schema-history/releases.js';
 import { idsOf } from '../../../codecs/schema-history/schema-history.js';
 import { schemaText, type StoreSchema, type TableSchema } from '../../../codecs/schema/store-schema.js';
-import { getOrInsert } from '../../../platform/collections/maps.js';
 import type { AnyBatch, RememberedId } from '../../../log/batch.js';
 import type { LogEntry, ReadableLog } from '../../../log/byte-log.js';
 import { BatchDecoder, readBatchHead } from '../../../log/format/batch-coder.js';
@@ -104,7 +103,7 @@ class EarlierState {
   takeBack({ body, schema: { fingerprint, notes } }: LogEntry): void {
     const schema = schemaInNotes(notes);
     const createDecoder = (): BatchDecoder => new BatchDecoder(unconvertedReaders(codecOf(notes, avro), schema));
-    const batch = getOrInsert(this.#decoders, fingerprint, createDecoder).decode(body);
+    const batch = this.#decoders.getOrInsertComputed(fingerprint, createDecoder).decode(body);
     const tables = this.#tablesOf(schema);
     for (const { table, key, before } of batch.changes.toReversed())
       if (tables.has(table)) this.#rows.put(tables.get(table)!, key, before);
@@ -188,7 +187,7 @@ class EarlierState {
 
   /** A schema's tables by stored name, except dropped ones. Rows of the snapshot's release need no conversion. */
   #tablesOf(schema: StoreSchema): ReadonlyMap<string, UnknownTable> {
-    return getOrInsert(this.#tables, schema, () => {
+    return this.#tables.getOrInsertComputed(schema, () => {
       const mapping = SchemaMapping.of(schema, this.#noDefinitions);
       const tables = schema.tables.filter(({ name }) => !mapping.isDropped('tables', name));
       return new Map(

@@ -3,7 +3,6 @@
 import { basename, dirname, resolve } from 'node:path';
 
 import { crc32c } from '../../../codecs/bytes/crc32c.js';
-import { parseJson } from '../../../codecs/values/parse-json.js';
 import { MemoirError } from '../../../platform/errors.js';
 import { readIfExists, writeAtomically } from '../files/atomic-write.js';
 import { SET_RELEASES } from '../files/file-names.js';
@@ -55,6 +54,6 @@ async function readCopy(disk: Disk, dir: string): Promise<SetReleases | undefine
   const bytes = await readIfExists(disk, file);
   if (bytes === undefined) return undefined;
   const [json = '', crc] = new TextDecoder().decode(bytes).split('\n');
-  if (crc === String(crc32c(Buffer.from(json)))) return parseJson(json) as SetReleases;
+  if (crc === String(crc32c(Buffer.from(json)))) return JSON.parse(json) as SetReleases;
   throw new MemoirError('Damaged', `${file} is damaged: back up to a new folder`, { file, byte: 0 });
 }

@@ -1,4 +1,3 @@
-import { parseJson } from '../../../codecs/values/parse-json.js';
 import { isPlainObject } from '../../../codecs/values/plain-data.js';
 import type { WrittenSchema } from '../../../log/byte-log.js';
 
@@ -14,7 +13,7 @@ export function sealed(schema: WrittenSchema): WrittenSchema {
 }
 
 function sealedSchema(avro: string): string {
-  const schema: unknown = parseJson(avro);
+  const schema: unknown = JSON.parse(avro);
   if (!isPlainObject(schema) || !Array.isArray(schema['fields'])) return avro;
   const fields = schema['fields'] as readonly { readonly name: string }[];
   const at = fields.findIndex(({ name }) => name === 'previous');

@@ -1,4 +1,3 @@
-import { parseJson } from '../../../codecs/values/parse-json.js';
 import type { AgreementFile } from '../../../log/stored/node-log.js';
 import { MemoirError } from '../../../platform/errors.js';
 import { readCompletedBackup } from '../backup/backup-record.js';
@@ -27,7 +26,7 @@ async function readAgreement(disk: Disk, dir: string): Promise<{ readonly diverg
   const file = `${dir}/${AGREEMENT}`;
   const bytes = await readIfExists(disk, file);
   try {
-    return bytes && (parseJson(new TextDecoder().decode(bytes)) as object);
+    return bytes && (JSON.parse(new TextDecoder().decode(bytes)) as object);
   } catch (cause) {
     throw new MemoirError('Damaged', `${file} is damaged: replace the node`, { file, cause });
   }

@@ -1,4 +1,3 @@
-import { toHex } from '../../../codecs/bytes/hex.js';
 import { prepareShutdownMarker, type ShutdownMarker } from './shutdown-marker.js';
 import { refusedError } from '../files/file-errors.js';
 import type { Disk } from '../host/disk.js';
@@ -27,7 +26,7 @@ export async function prepareReset(
   marker: ShutdownMarker,
   snapshot: AsyncIterable<Uint8Array>,
 ): Promise<string> {
-  const name = resetSnapshotName(toHex(marker.digest));
+  const name = resetSnapshotName(marker.digest.toHex());
   try {
     const temporary = await writeTemporary(disk, dir, name, snapshot);
     const temporaryMarker = await prepareShutdownMarker(disk, dir, marker);
@@ -54,7 +53,7 @@ export async function finishReset(disk: Disk, dir: string, marker: ShutdownMarke
   const names = await disk.list(dir);
   const resetSnapshots = resetSnapshotsIn(names);
   if (resetSnapshots.length === 0) return;
-  const name = marker?.isReset === true ? resetSnapshotName(toHex(marker.digest)) : undefined;
+  const name = marker?.isReset === true ? resetSnapshotName(marker.digest.toHex()) : undefined;
   const isUnfinished = name !== undefined && resetSnapshots.includes(name);
   const obsolete = resetSnapshots.filter((one) => one !== name);
   // Newest first, so that a follower notices at once that its segment is gone.
@@ -82,7 +81,7 @@ export function logFilesOf(names: readonly string[], marker: ShutdownMarker | un
   const segments = segmentsIn(names);
   const snapshots = snapshotsIn(names);
   if (marker?.isReset !== true) return { segments, snapshots, start: undefined };
-  const name = resetSnapshotName(toHex(marker.digest));
+  const name = resetSnapshotName(marker.digest.toHex());
   if (!names.includes(name)) return { segments, snapshots, start: marker };
   return { segments: [], snapshots: [[marker.offset, name]], start: marker };
 }

@@ -1,6 +1,4 @@
 import { crc32c } from '../../../codecs/bytes/crc32c.js';
-import { toHex } from '../../../codecs/bytes/hex.js';
-import { parseJson } from '../../../codecs/values/parse-json.js';
 import { MemoirError } from '../../../platform/errors.js';
 import { runSteps, settled, type Steps } from '../../../platform/async/steps.js';
 import type { EntryRef } from '../segments/hash-chain.js';
@@ -26,7 +24,7 @@ export async function readShutdownMarker(disk: Disk, dir: string): Promise<Shutd
   const bytes = await readIfExists(disk, path);
   if (bytes === undefined) return undefined;
   try {
-    const content = parseJson(new TextDecoder().decode(bytes)) as Readonly<Record<string, unknown>>;
+    const content = JSON.parse(new TextDecoder().decode(bytes)) as Readonly<Record<string, unknown>>;
     const { head, digest, lineage, begun, crc } = content;
     const last = { offset: head as number, digest: parseDigest(digest as string) };
     if (crc === checksum(head, digest, lineage, ...(begun === true ? [RESET] : [])))
@@ -66,7 +64,7 @@ export async function prepareShutdownMarker(disk: Disk, dir: string, marker: Shu
 
 function encodeMarker(marker: ShutdownMarker): Uint8Array {
   const { offset, lineage, isReset } = marker;
-  const content = { head: offset, digest: toHex(marker.digest), lineage, ...(isReset && { begun: true }) };
+  const content = { head: offset, digest: marker.digest.toHex(), lineage, ...(isReset && { begun: true }) };
   const crc = checksum(offset, content.digest, lineage, ...(isReset ? [RESET] : []));
   return new TextEncoder().encode(`${JSON.stringify({ ...content, crc })}\n`);
 }

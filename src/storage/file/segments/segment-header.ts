@@ -1,7 +1,6 @@
 import { equalBytes } from '../../../codecs/bytes/byte-arrays.js';
 import { ByteReader } from '../../../codecs/bytes/byte-reader.js';
 import { containerHead, isWritten, readHead } from '../../../codecs/bytes/avro-container.js';
-import { toHex } from '../../../codecs/bytes/hex.js';
 import { ValueError } from '../../../codecs/bytes/value-error.js';
 import type { WrittenSchema } from '../../../log/byte-log.js';
 import { hasStreamState, internSchema, needsIds } from '../../../log/format/batch-schema.js';
@@ -88,7 +87,7 @@ function encodeFields(head: SegmentHeaderFields): ReturnType<typeof containerHea
     'memoir.format': formatName(head),
     'memoir.lineage': head.lineage,
     'memoir.base': String(head.base),
-    'memoir.previous': toHex(head.previous),
+    'memoir.previous': head.previous.toHex(),
     'memoir.fsync': head.policy,
     ...(head.erasure > 0 && { 'memoir.erasure': String(head.erasure) }),
     ...(head.isKept && { 'memoir.keep': 'all' }),

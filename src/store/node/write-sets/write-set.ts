@@ -6,7 +6,6 @@ import { ByteWriter } from '../../../codecs/bytes/byte-writer.js';
 import { currentSchema } from '../../../codecs/evolution/current-schema.js';
 import { migratingReaders } from '../../../codecs/evolution/schema-readers.js';
 import { json } from '../../../codecs/json/json-codec.js';
-import { parseJson } from '../../../codecs/values/parse-json.js';
 import { sizeOf } from '../../../codecs/values/plain-data.js';
 import { guardRow } from '../../../codecs/values/row-guards.js';
 import { eventsOf, forgottenBy, truncationsOf } from '../../../features/events/transaction-events.js';
@@ -99,7 +98,7 @@ export function* decodeWriteSet(
   pacer: Pacer,
 ): Steps<WriteSet | undefined> {
   const from = new ByteReader(bytes);
-  const { lineage, offset, schema, ...rest } = parseJson(from.string()) as Header;
+  const { lineage, offset, schema, ...rest } = JSON.parse(from.string()) as Header;
   if (lineage !== log.lineage || offset !== log.head + 1) return undefined;
   const readers = migratingReaders(json, schemaInNotes(schema), currentSchema(settings), 'the write set');
   const reading = new BatchDecoder(readers).readInSteps(from);

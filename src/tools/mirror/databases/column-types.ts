@@ -1,6 +1,5 @@
 // Every stored value must be encoded in a form that the database accepts, or the mirror would be stuck for good.
 
-import { toHex } from '../../../core/facade.js';
 import type { Database } from './database.js';
 
 /** The limits of PostgreSQL (manual, "Numeric Types" and "Date/Time Types"). The year -4712 is 4713 BC. */
@@ -75,7 +74,7 @@ function jsonText(value: unknown): string {
   if (typeof value === 'string') return JSON.stringify(withoutNul(value));
   if (typeof value === 'bigint' || (typeof value === 'number' && !Number.isFinite(value))) return `"${value}"`;
   if (typeof value !== 'object' || value === null || value instanceof Date) return JSON.stringify(value ?? null);
-  if (value instanceof Uint8Array) return `"${toHex(value)}"`;
+  if (value instanceof Uint8Array) return `"${value.toHex()}"`;
   if (Array.isArray(value)) return `[${value.map(jsonText).join()}]`;
   const entries = Object.entries(value).toSorted(([a], [b]) => (a < b ? -1 : 1));
   return `{${entries.map(([name, item]) => `${jsonText(name)}:${jsonText(item)}`).join()}}`;

@@ -1,6 +1,5 @@
 import { equalPlain } from '../../../codecs/values/equality.js';
 import type { AnyEvent } from '../../../log/batch.js';
-import { groupBy } from '../../../platform/collections/maps.js';
 
 export interface AdditionalEvents {
   readonly certain: readonly AnyEvent[];
@@ -12,8 +11,8 @@ export interface AdditionalEvents {
 export function additionalEvents(original: readonly AnyEvent[], replayed: readonly AnyEvent[]): AdditionalEvents {
   const certain = new Set<AnyEvent>();
   let uncertain: string | undefined;
-  const originals = groupBy(original, ({ type }) => type);
-  for (const [type, events] of groupBy(replayed, (event) => event.type)) {
+  const originals = Map.groupBy(original, ({ type }) => type);
+  for (const [type, events] of Map.groupBy(replayed, (event) => event.type)) {
     const olds = originals.get(type) ?? [];
     if (events.length <= olds.length) continue;
     const rest = new Set(events);

@@ -1,5 +1,4 @@
 import type { Skipped } from '../../../log/history/skipped.js';
-import { getOrInsert } from '../../../platform/collections/maps.js';
 import type { MergedReason } from '../replay-types.js';
 import type { Obstacle, Rerun } from '../sources/command-source.js';
 
@@ -72,7 +71,7 @@ export class SkippedCommands {
   #count(offset: number, name: string, reason: Skipped['reason'], cause: string): void {
     this.#unseen.delete(name);
     const create = (): Group => ({ reason, name, cause, from: offset, to: offset, count: 0 });
-    const group = getOrInsert(this.#groups, `${name}\n${cause}`, create);
+    const group = this.#groups.getOrInsertComputed(`${name}\n${cause}`, create);
     group.to = offset;
     group.count++;
   }

@@ -2,7 +2,6 @@ import type { Tables } from '../../../codecs/definitions/table-types.js';
 import { cloneData } from '../../../codecs/values/plain-data.js';
 import type { AnyChange, Change } from '../../../log/batch.js';
 import { skippedField } from '../../../log/history/skipped.js';
-import { getOrInsert } from '../../../platform/collections/maps.js';
 import type {
   CommandCounts,
   MergedCommand,
@@ -81,7 +80,7 @@ export class Tally {
 
   #count(name: string, kind: keyof CommandCounts): void {
     this.#counts[kind]++;
-    getOrInsert(this.#commands, name, () => ({ replayed: 0, different: 0, merged: 0 }))[kind]++;
+    this.#commands.getOrInsertComputed(name, () => ({ replayed: 0, different: 0, merged: 0 }))[kind]++;
   }
 
   #keep<A>(list: A[], item: A): void {

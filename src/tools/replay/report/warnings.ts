@@ -14,7 +14,6 @@ import { callInfo } from '../../../features/sessions/caller.js';
 import { commandOfFiring, isFiring } from '../../../features/timers/fire-timer.js';
 import { tupleOf, type AnyBatch, type AnyChange, type AnyEvent } from '../../../log/batch.js';
 import { TIMERS_SEQUENCE } from '../../../log/system-catalog/timers.js';
-import { getOrInsert } from '../../../platform/collections/maps.js';
 import { show } from '../../../platform/errors.js';
 import { lastErasure } from '../../../txn/metadata/erases.js';
 import type { ReplayDifference, ReplayOverwrite } from '../replay-types.js';
@@ -236,7 +235,7 @@ function tableWithOtherIds(
 function idsByTable(changes: readonly AnyChange[]): ReadonlyMap<string, ReadonlySet<string>> {
   const found = new Map<string, Set<string>>();
   for (const { table, after } of changes)
-    for (const id of idsIn(after)) getOrInsert(found, table, () => new Set<string>()).add(id);
+    for (const id of idsIn(after)) found.getOrInsertComputed(table, () => new Set<string>()).add(id);
   return found;
 }
 

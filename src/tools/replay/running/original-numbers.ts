@@ -4,7 +4,6 @@
 import type { AnyBatch } from '../../../log/batch.js';
 import { isReserved } from '../../../log/system-catalog/sequences.js';
 import { TIMERS_SEQUENCE } from '../../../log/system-catalog/timers.js';
-import { getOrInsert } from '../../../platform/collections/maps.js';
 import { getOwn } from '../../../codecs/values/plain-data.js';
 import type { OpenTransaction } from '../../../txn/transaction.js';
 
@@ -60,13 +59,18 @@ export class OriginalNumbers {
     return (name, atLeast = 1) => {
       const stored = tx.storedSequences.get(name) ?? 0;
       const detour = this.#detours.get(name);
-      const last = getOrInsert(this.#drawn, name, () => ({ original: detour?.original ?? stored, highest: stored }));
+      const last = this.#drawn.getOrInsertComputed(name, () => ({
+        original: detour?.original ?? stored,
+        highest: stored,
+      }));
       last.original = Math.max(last.original + 1, atLeast);
       let next = last.original;
       const gap = name === TIMERS_SEQUENCE ? TIMERS_GAP : this.gap;
       if (next > Number(getOwn(sequences, name) ?? 0) || detour?.spares.has(next) === true) {
         next = Math.max(next, last.highest + 1, (this.#newest().get(name) ?? 0) + gap + 1);
-        getOrInsert(this.#detours, name, () => ({ original: stored, spares: new Set<number>() })).spares.add(next);
+        this.#detours
+          .getOrInsertComputed(name, () => ({ original: stored, spares: new Set<number>() }))
+          .spares.add(next);
       }
       last.highest = Math.max(last.highest, next);
       tx.recordSequence(name, last.highest);

@@ -6,7 +6,6 @@ import type { Row } from '../../../codecs/definitions/index-definition.js';
 import { fieldsOf, mayTransform } from '../../../codecs/standard-schema/may-transform.js';
 import { cloneData, isPlainObject } from '../../../codecs/values/plain-data.js';
 import { ignoreRejection, isThenable } from '../../../platform/async/promises.js';
-import { getOrInsert } from '../../../platform/collections/maps.js';
 import { watchValues } from '../../../features/commands/impure-commands.js';
 import { sameCommonParts } from '../report/comparison.js';
 
@@ -30,7 +29,8 @@ export function validatorOf(schema: StandardSchema | undefined): Validate {
     // A transform of one field must not hide what the schema now does to the others.
     const given = isPlainObject(input) ? fields.filter(([name]) => Object.hasOwn(input, name)) : [];
     const results = given.map(
-      ([name, field]) => [name, getOrInsert(validators, name, () => validatorOf(field))((input as Row)[name])] as const,
+      ([name, field]) =>
+        [name, validators.getOrInsertComputed(name, () => validatorOf(field))((input as Row)[name])] as const,
     );
     if (results.some(([, { validity }]) => validity === 'invalid')) return { validity: 'invalid', input };
     const tidied = Object.fromEntries(results.map(([name, result]) => [name, result.input]));

@@ -21,7 +21,7 @@ import {
   type Selection,
   type Source,
 } from '../../../query/facade.js';
-import { equalPlain, getOrInsert, plainToJson } from '../../../core/facade.js';
+import { equalPlain, plainToJson } from '../../../core/facade.js';
 import type { MirrorReference, MirrorTable, Row } from '../../protocol/mirror-table.js';
 
 /** Some rows of a table. */
@@ -44,7 +44,7 @@ const testOf = cached((condition: Condition) => compileCondition(condition));
 
 export function cached<K extends object, V>(compute: (key: K) => V): (key: K) => V {
   const values = new WeakMap<K, V>();
-  return (key) => getOrInsert(values, key, () => compute(key));
+  return (key) => values.getOrInsertComputed(key, () => compute(key));
 }
 
 /** The fields of a row that a condition reads. */
@@ -92,7 +92,7 @@ class Part {
     const found = (this.#found = new Map());
     for (const row of this.#parent === undefined ? [{}] : [...this.#parent.found.values()].flat()) {
       const key = keyOf(row);
-      if (key) getOrInsert(found, idOfAll(key), () => compiledRows(selection)(this.#run, key, selection.after));
+      if (key) found.getOrInsertComputed(idOfAll(key), () => compiledRows(selection)(this.#run, key, selection.after));
     }
     return found;
   }
@@ -144,7 +144,7 @@ export class Coverage {
     this.#tables = tables;
     const add = (selection: Selection, parent?: Part): void => {
       const part = new Part(selection, parent, this.server);
-      getOrInsert(this.#parts, selection.table, () => []).push(part);
+      this.#parts.getOrInsertComputed(selection.table, () => []).push(part);
       for (const included of selection.with) add(included, part);
       for (const link of linksOf(selection.where)) {
         const order = tables.get(link.table)?.orderOf(undefined) ?? [];

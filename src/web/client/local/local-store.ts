@@ -1,7 +1,6 @@
 import {
   createStore,
   freezePlain,
-  getOrInsert,
   type CoreStore,
   type CoreStoreOptions,
   type Tables,
@@ -120,8 +119,8 @@ export class LocalStore {
     const batch = this.store.transact((tx) => runLocally(tx, at, this.#tables, coverage, body));
     for (const { table, before, after } of batch.changes as readonly (Partial<ChangedRow> & { table: string })[]) {
       const key = this.#tables.get(table)!.primaryKey.map((field) => (before ?? after)![field]);
-      const rows = getOrInsert(changes, table, () => new Map());
-      getOrInsert(rows, idOfRow({ table, key }), () => ({ table, key, before, after })).after = after;
+      const rows = changes.getOrInsertComputed(table, () => new Map());
+      rows.getOrInsertComputed(idOfRow({ table, key }), () => ({ table, key, before, after })).after = after;
     }
   }
 

@@ -1,4 +1,3 @@
-import { getOrInsert } from '../../../core/facade.js';
 import { compileKey, idOfAll, type Included, type Run, type Selection } from '../../../query/facade.js';
 import type { Row } from '../../protocol/mirror-table.js';
 import { cached, compiledRows } from './coverage.js';
@@ -49,7 +48,7 @@ export class RelatedGroups {
     for (const one of selection.with.filter(hasGroups))
       for (const row of listOf(selection, value)) {
         if (one.group === undefined) this.#collect(one, row[one.name]);
-        else getOrInsert(this.#values, one, () => new Map()).set(idOfAll(keyOf(one)(row) ?? []), row[one.name]);
+        else this.#values.getOrInsertComputed(one, () => new Map()).set(idOfAll(keyOf(one)(row) ?? []), row[one.name]);
       }
   }
 }

@@ -1,4 +1,4 @@
-import { parseJson, platform, type Position } from '../../../core/facade.js';
+import { platform, type Position } from '../../../core/facade.js';
 import type { Query, QueryPage } from '../../../query/facade.js';
 import type { HistoryRequest, HistoryResponse } from '../../protocol/history.js';
 import { readWire, toWire } from '../../protocol/wire-values.js';
@@ -57,6 +57,6 @@ export class ServerReads {
   }
 
   async #read<A>(path: string, body: object, signal: AbortSignal | undefined): Promise<A> {
-    return readWire(parseJson(await (await this.#definitions.post(path, body, signal)).text())) as A;
+    return readWire(JSON.parse(await (await this.#definitions.post(path, body, signal)).text())) as A;
   }
 }

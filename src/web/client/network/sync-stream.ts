@@ -1,5 +1,4 @@
 import type { Tables } from '../../../core/facade.js';
-import { parseJson } from '../../../core/facade.js';
 import type { Problem } from '../../protocol/problem.js';
 import type { SyncMessage, SyncUpdate } from '../../protocol/sync.js';
 import { readWire } from '../../protocol/wire-values.js';
@@ -65,7 +64,7 @@ export class SyncStream {
     const lines = this.#decoder.decode(value, { stream: true }).split('\n');
     lines[0] = this.#rest + lines[0]!;
     this.#rest = lines.pop()!;
-    for (const line of lines) if (line !== '') this.#receive(readWire(parseJson(line)) as SyncMessage);
+    for (const line of lines) if (line !== '') this.#receive(readWire(JSON.parse(line)) as SyncMessage);
   }
 
   /** Hands out what has arrived since the last call, if anything. */

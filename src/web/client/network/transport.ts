@@ -1,4 +1,4 @@
-import { parseJson, recognizeAcrossCopies, type Tables } from '../../../core/facade.js';
+import { recognizeAcrossCopies, type Tables } from '../../../core/facade.js';
 import type { Problem } from '../../protocol/problem.js';
 import { STORE_HEADER } from '../../protocol/store-header.js';
 import { readWire } from '../../protocol/wire-values.js';
@@ -119,6 +119,6 @@ async function problemIn(response: Response): Promise<Problem> {
   const { status, statusText, headers } = response;
   const text = await response.text();
   if (headers.get('content-type')?.startsWith('application/problem+json') === true)
-    return readWire(parseJson(text)) as Problem;
+    return readWire(JSON.parse(text)) as Problem;
   return { title: statusText, status, code: 'LogRefused', detail: `the answer has the status ${status}` };
 }

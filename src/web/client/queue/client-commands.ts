@@ -1,4 +1,4 @@
-import { equalPlain, MemoirError, parseJson, type Tables } from '../../../core/facade.js';
+import { equalPlain, MemoirError, type Tables } from '../../../core/facade.js';
 import type { Commands, CommandUndoOptions } from '../../../features/commands/command-types.js';
 import { withoutAllow } from '../../../features/commands/define-command.js';
 import { callInfo, type User } from '../../../features/sessions/caller.js';
@@ -50,7 +50,7 @@ export class ClientCommands {
     const definition = this.#definitions.get(name);
     if (definition === undefined) throw new MemoirError('OptionInvalid', `there is no command ${JSON.stringify(name)}`);
     const input = withDefaults(given, definition.read);
-    const wire: unknown = input === undefined ? undefined : parseJson(JSON.stringify(toWire(input)));
+    const wire: unknown = input === undefined ? undefined : JSON.parse(JSON.stringify(toWire(input)));
     return { name, version: definition.version, input: wire };
   }
 

@@ -6,7 +6,7 @@
 //   invalid input is then sent under its sequence. So the server refuses it for all tabs, or tells that it has run.
 // - So is a command whose refusal another tab has stored. Otherwise it could run after a restore of the server.
 
-import { parseJson, type Position } from '../../../core/facade.js';
+import { type Position } from '../../../core/facade.js';
 import { CONFIRM, type CommandsRequest, type CommandsResponse } from '../../protocol/commands.js';
 import type { Refusal } from '../../../features/sessions/outcomes.js';
 import { readWire } from '../../protocol/wire-values.js';
@@ -149,7 +149,7 @@ export class Sender {
           return { sequence: command.sequence, name, version, input, age: Math.max(0, Date.now() - command.sentAt!) };
         }),
       };
-      return readWire(parseJson(await (await post('commands', request, signal)).text())) as CommandsResponse;
+      return readWire(JSON.parse(await (await post('commands', request, signal)).text())) as CommandsResponse;
     };
     try {
       // The server must keep a refusal until the storage has it.

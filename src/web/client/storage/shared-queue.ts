@@ -9,7 +9,7 @@
 // - A refused command stays until its tab has the outcome, or has closed. In that case, the tab that removes it
 //   reports it. A tab with `keepRefused` keeps a copy instead, and tabs without it leave its commands to it.
 
-import { answerTo, groupBy, keysBetween, type IndexedDb, type ObjectStore } from '../../../core/facade.js';
+import { answerTo, keysBetween, type IndexedDb, type ObjectStore } from '../../../core/facade.js';
 import { describeRefused, idOfCommand, type CommandQueue, type QueuedCommand } from '../queue/command-queue.js';
 import { keepRefusals, markAsDismissed } from './kept-refusals.js';
 import type { StoredCommand, StoredContent } from './stored-content.js';
@@ -273,7 +273,7 @@ export function inOrder(all: readonly StoredCommand[], ownClient: string): reado
     merged.push(record);
   }
   // Whatever the clock has done, the commands of one tab keep their sequence.
-  const newestFirst = groupBy(
+  const newestFirst = Map.groupBy(
     records.toSorted((a, b) => b.sequence - a.sequence),
     ({ client }) => client,
   );

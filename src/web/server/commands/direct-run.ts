@@ -3,7 +3,7 @@
 // `authenticate`, `disconnect`, and the limits on rates and connections.
 
 import { rejectionOfRefusal } from '../../../features/commands/rejection.js';
-import { checkOptions, MemoirError, onAbort, parseJson, show } from '../../../core/facade.js';
+import { checkOptions, MemoirError, onAbort, show } from '../../../core/facade.js';
 import type { CommandOutcome, CommandsResponse } from '../../protocol/commands.js';
 import { readWire, toWire } from '../../protocol/wire-values.js';
 import { problemIn } from '../forwarding/forwarded-answer.js';
@@ -96,7 +96,7 @@ function incomingOf(head: RequestHead, path: string, body: string): Incoming {
 
 async function outcomeIn({ status, headers, body }: Reply): Promise<CommandOutcome> {
   const text = typeof body === 'string' ? body : await textOf(body as AsyncIterable<Uint8Array>);
-  if (status === 200) return (readWire(parseJson(text)) as CommandsResponse).outcomes[0]!;
+  if (status === 200) return (readWire(JSON.parse(text)) as CommandsResponse).outcomes[0]!;
   const ofMiddleware = { code: 'LogRefused', detail: `a middleware before the writer has answered ${status}` };
   throw errorOfProblem(problemIn({ status, headers, body: text }) ?? ofMiddleware);
 }

@@ -77,7 +77,6 @@ export async function askWriter(
 }
 
 async function post(url: URL, init: RequestInit): Promise<ShortReply> {
-  // With `redirect: 'error'`, the signal does not end a stalled body in Node 20 and 22 after a garbage collection.
   const response = await host.fetch(url, { ...init, method: 'POST', redirect: 'manual' });
   const headers = Object.fromEntries([...response.headers].filter(([name]) => RETURNED_HEADERS.includes(name)));
   return { status: response.status, headers, body: await response.text() };

@@ -3,7 +3,6 @@
 // Invariant: an answer counts only if it identifies itself as coming from a memoir handler. Status and content type
 // prove nothing, since a gateway or another program can send any. Every other answer is a failure to forward.
 
-import { parseJson } from '../../../core/facade.js';
 import type { Problem } from '../../protocol/problem.js';
 import type { Reply } from '../http/exchange.js';
 import { NO_SUCH_PATH } from '../router.js';
@@ -33,7 +32,7 @@ export function isFromHandler(status: number, headers: object, body?: string): b
 
 function membersOf(body = '{}'): Readonly<Record<string, unknown>> {
   try {
-    return Object(parseJson(body)) as Record<string, unknown>;
+    return Object(JSON.parse(body)) as Record<string, unknown>;
   } catch {
     return {};
   }
@@ -43,7 +42,7 @@ function membersOf(body = '{}'): Readonly<Record<string, unknown>> {
 export function problemIn({ status, headers, body }: Reply): Problem | undefined {
   const isProblem = headers['content-type']?.startsWith('application/problem+json') === true;
   if (!isProblem || typeof body !== 'string') return undefined;
-  const problem = parseJson(body) as Problem;
+  const problem = JSON.parse(body) as Problem;
   if (status === 404 && problem.detail?.startsWith(NO_SUCH_PATH) === true) throw new Error(problem.detail);
   return problem;
 }

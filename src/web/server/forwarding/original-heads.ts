@@ -7,7 +7,6 @@
 // - Only `head` changes. Routing and the check of origins use the request as it has arrived.
 // - A receiver that has another secret still serves the request.
 
-import { parseJson } from '../../../core/facade.js';
 import { isSameSignature } from '../../protocol/signature.js';
 import type { Incoming, RequestHead } from '../http/exchange.js';
 import { signerOfSecret } from '../secret.js';
@@ -83,7 +82,7 @@ export class OriginalHeads {
   #verify(value: string): Original | undefined {
     const [signature = '', text = ''] = value.split(' ');
     if (this.#sign === undefined || !isSameSignature(signature, this.#sign(text))) return undefined;
-    return parseJson(decodeURIComponent(text)) as Original;
+    return JSON.parse(decodeURIComponent(text)) as Original;
   }
 }
 

@@ -1,5 +1,4 @@
 import type { Steps } from '../../../core/facade.js';
-import { parseJson } from '../../../core/facade.js';
 import type { Limits } from '../limits.js';
 import type { Incoming } from './exchange.js';
 import { badRequest, limitExceeded, ProblemError } from './problems.js';
@@ -49,7 +48,7 @@ function* readLarge({ content, charge }: ReceivedBody, context: BodyContext): St
 
 function parse(bytes: Uint8Array, incoming: Incoming): unknown {
   try {
-    return parseJson(decoder.decode(bytes));
+    return JSON.parse(decoder.decode(bytes));
   } catch (error) {
     if (isCompressed(incoming)) throw unsupported('the body must not be compressed');
     throw badRequest('', `is not JSON in UTF-8: ${(error as Error).message}`);

@@ -1,5 +1,4 @@
 import type { Codec, StandardSchema } from '../../../core/facade.js';
-import { parseJson } from '../../../core/facade.js';
 import { wireSchemaOf } from '../../protocol/wire-schema.js';
 import type { JsonObject } from '../route.js';
 
@@ -46,7 +45,7 @@ export function addSchema(wanted: string, schema: JsonObject, schemas: Schemas):
     const target = key === '$ref' && typeof value === 'string' ? parts.get(value) : undefined;
     return target === undefined ? value : refTo(target.name)['$ref'];
   };
-  for (const part of parts.values()) schemas[part.name] = parseJson(JSON.stringify(part.schema, relink)) as JsonObject;
+  for (const part of parts.values()) schemas[part.name] = JSON.parse(JSON.stringify(part.schema, relink)) as JsonObject;
   return refTo(name);
 }
 

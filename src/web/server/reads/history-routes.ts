@@ -1,5 +1,4 @@
 import type { Position, TableDefinition } from '../../../core/facade.js';
-import { parseJson } from '../../../core/facade.js';
 import type { HistoryResponse } from '../../protocol/history.js';
 import type { Reply } from '../http/exchange.js';
 import { fieldsOf } from '../http/json-body.js';
@@ -95,7 +94,7 @@ function readLimit(json: unknown): number | undefined {
 /** Parses a key as JSON. Text that is not valid JSON is used as a string key. */
 function parseKey(text: string | null): unknown {
   try {
-    return text === null ? undefined : parseJson(text);
+    return text === null ? undefined : JSON.parse(text);
   } catch {
     return text;
   }

@@ -18,7 +18,7 @@ export interface Message {
 
 /** The body of one sync stream: the messages that its client has yet to take. */
 export class Connection implements AsyncIterableIterator<Uint8Array> {
-  readonly id = Array.from(host.randomBytes(12), (byte) => byte.toString(16).padStart(2, '0')).join('');
+  readonly id = host.randomBytes(12).toHex();
   /** The revision of the last request that changed the subscriptions. */
   revision: number | undefined;
   /** The ids of the command queues whose progress this stream reports. */

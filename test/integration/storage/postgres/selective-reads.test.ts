@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import * as z from 'zod';
 
@@ -11,7 +11,7 @@ import { subscribe } from '../../../support/stores/subscribers.js';
 
 it('readers that select get the same from PostgreSQL as readers of whole batches', async () => {
   const connectionString = await createDatabase();
-  for (const [i, history] of fc.sample(histories, { seed: 1, numRuns: 2 }).entries()) {
+  for (const [i, history] of (await fc.sample(histories, { seed: 1, numRuns: 2 })).entries()) {
     const log = postgresLog({ connectionString, name: `log${i}` });
     await using store = await openHistory(log, { ...history, keep: { batches: 3 } });
     await compareStreams(store, history);

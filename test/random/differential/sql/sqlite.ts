@@ -11,10 +11,8 @@ export interface Sqlite {
   close(): void;
 }
 
-const PACKAGE = 'better-sqlite3';
-
-/** Opens a database in memory. It needs install.ts. */
+/** Opens a database in memory. */
 export function openSqlite(): Sqlite {
-  const Database = createRequire(import.meta.url)(PACKAGE) as new (path: string) => Sqlite;
+  const Database = createRequire(import.meta.url)('better-sqlite3') as new (path: string) => Sqlite;
   return new Database(':memory:').defaultSafeIntegers();
 }

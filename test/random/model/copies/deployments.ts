@@ -16,7 +16,6 @@ import { fileLog } from '../../../../src/entries/log-file.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
 import { fileLogs, openStores } from '../../../../src/entries/stores.js';
 import { localCluster } from '../../../../src/entries/testing.js';
-import { deferred } from '../../../../src/platform/async/promises.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import type { Store } from '../harness/store-types.js';
@@ -102,7 +101,7 @@ export const DEPLOYMENTS: Readonly<Record<string, () => Deployment | Promise<Dep
   async tenant() {
     const logs = fileLogs({ dir: testFolder(), fsync: 'never' });
     const stores = closedAfterTest(await openStores({ ...definitions, logs }));
-    const finished = deferred();
+    const finished = Promise.withResolvers<void>();
     onTestFinished(() => finished.resolve());
     return new Promise((resolve, reject) => {
       const keepOpen = (store: object): Promise<void> => {

@@ -1,5 +1,5 @@
 /** Compares the full store, which compiles Zod schemas, with the core store, which runs Zod for every write. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import * as newest from 'zod';
 import * as oldest from 'zod-4.0';
@@ -77,10 +77,10 @@ describe.each([
   ['4.0.0', oldest as unknown as Zod],
   ['in its newest release', newest],
 ])('Zod %s', (_, z) => {
-  it('gives the same rows, errors and warnings when compiled, and runs no function more often', () => {
+  it('gives the same rows, errors and warnings when compiled, and runs no function more often', async () => {
     let schemas = 0;
     let withoutZod = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.noShrink(fc.noBias(fc.nat())), (seed) => {
         const expected = writeRandomRows(z, seed, createCoreStore);
         const actual = writeRandomRows(z, seed, createStore);

@@ -2,7 +2,7 @@
  * Compares code that is generated for a codec with what replaces it where code generation is forbidden. The same random
  * codec is created twice, because compiled functions are cached for each codec.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 
 import { ByteReader } from '../../../../src/codecs/bytes/byte-reader.js';
@@ -58,9 +58,9 @@ function changed(row: unknown, at: number, value: unknown): unknown {
 }
 
 /** Creates the same random codec whenever it is called, with rows. Later samples of a seed are larger. */
-function sampleOf(seed: number): { readonly codec: Codec; readonly given: readonly unknown[] } {
-  const { codec, values } = fc.sample(rows, { seed, numRuns: 8 }).at(-1)!;
-  return { codec, given: fc.sample(values, { seed, numRuns: 3 }) };
+async function sampleOf(seed: number): Promise<{ readonly codec: Codec; readonly given: readonly unknown[] }> {
+  const { codec, values } = (await fc.sample(rows, { seed, numRuns: 8 })).at(-1)!;
+  return { codec, given: await fc.sample(values, { seed, numRuns: 3 }) };
 }
 
 function decodeRow(codec: Codec, text: string): unknown {
@@ -84,11 +84,11 @@ function expectCopy(copy: unknown, value: unknown): void {
   for (const [name, item] of Object.entries(value)) expectCopy((copy as Row)[name], item);
 }
 
-it('generated code returns the same rows, copies, errors, sizes and bytes as the code without generation', () => {
+it('generated code returns the same rows, copies, errors, sizes and bytes as the code without generation', async () => {
   const values = fc.oneof(plain, fc.constant(undefined));
-  fc.assert(
-    fc.property(fc.integer(), fc.nat(), values, (seed, at, value) => {
-      const [{ codec, given }, { codec: twin }] = [sampleOf(seed), sampleOf(seed)];
+  await fc.assert(
+    fc.property(fc.integer(), fc.nat(), values, async (seed, at, value) => {
+      const [{ codec, given }, { codec: twin }] = [await sampleOf(seed), await sampleOf(seed)];
       const generated = normalizer(codec);
       const looping = withoutCodeGeneration(() => normalizer(twin));
       const normal = (normalize: Normalize, row: unknown, base?: Row) =>

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
@@ -27,7 +27,7 @@ function tableOf({ codec }: Sample) {
 it('stored definitions have the schema that they were made from, and read the same rows', async () => {
   const given = samples.chain((sample) => fc.tuple(fc.constant(sample), fc.array(sample.values, { maxLength: 3 })));
   await fc.assert(
-    fc.asyncProperty(given, async ([sample, values]) => {
+    fc.property(given, async ([sample, values]) => {
       const tables = tableOf(sample);
       if (tables === undefined) return;
       const schema = describeSchema({ tables });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
@@ -47,8 +47,8 @@ function observe(store: CoreStore<typeof tables>, steps: readonly Step[]): unkno
   return seen;
 }
 
-it('a store of memoir/core does what one of memoir does', () => {
-  fc.assert(
+it('a store of memoir/core does what one of memoir does', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 25 }), fc.integer({ min: 0, max: 8 }), (steps, batches) => {
       const options = { tables, keep: { batches }, clock: () => 1000, lineage: 'log' };
       expect(observe(createStore(options), steps)).toEqual(observe(createFullStore(options), steps));

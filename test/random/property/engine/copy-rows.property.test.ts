@@ -3,7 +3,7 @@
  *
  * Invariants: the copy has the rows of that version, finds exactly their keys, and its structures agree.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it, onTestFinished, vi } from 'vitest';
 
@@ -38,8 +38,8 @@ function write(engine: Engine, writes: Writes): number {
 const firstRows = (count: number): Writes => Array.from({ length: count }, (_, id) => [id, id]);
 const writes = fc.array(fc.tuple(fc.nat(KEYS), fc.option(fc.nat(9), { freq: 2 })), { maxLength: 150, size: 'max' });
 
-it('a copy has the rows of its version, and can be written', () => {
-  fc.assert(
+it('a copy has the rows of its version, and can be written', async () => {
+  await fc.assert(
     fc.property(fc.nat(KEYS), writes, fc.boolean(), writes, (count, before, trims, later) => {
       const source = newEngine();
       write(source, firstRows(count));

@@ -3,7 +3,7 @@
  * rejected. The first node applies one entry at a time. The second applies groups, with some entries repeated. The
  * third is restored at random from a snapshot of the first, which applies another entry while the snapshot is written.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
@@ -52,7 +52,7 @@ async function snapshotOf(node: Node, meanwhile: () => void): Promise<Uint8Array
 
 it('all nodes have the same answers, batches and state hashes, however entries reach them', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(delivery, { minLength: 1, maxLength: 40 }), async (deliveries) => {
+    fc.property(fc.array(delivery, { minLength: 1, maxLength: 40 }), async (deliveries) => {
       const [one, grouped, restored] = [createNode(), createNode(), createNode()];
       const hashes = new Map<number, string>();
       const answers = new Map<number, unknown>();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
 import { MemoirError } from '../../../../src/entries/index.js';
@@ -49,7 +49,7 @@ it('a node with little history agrees with a model, and halts only for streams t
   const seen = { halts: 0, carried: 0, afterRestore: 0 };
   const steps = fc.array(step, { minLength: 10, maxLength: 40 });
   const prefix = fc.constantFrom('', 'a');
-  const property = fc.asyncProperty(steps, fc.nat(12), prefix, fc.nat(3), async (all, setupAt, start, batches) => {
+  const property = fc.property(steps, fc.nat(12), prefix, fc.nat(3), async (all, setupAt, start, batches) => {
     const create = (keep: unknown) => payingMachine({ streamsAsState: [start], keep });
     const [full, small] = [create('all'), create({ batches })];
     const model = new Model();

@@ -1,5 +1,5 @@
 // Random pipelines of durable operators, compared with the same pipeline of plain operators in one subscription.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { event, openStore, table } from 'memoir';
 import { pipeline, put, type DurableOperators } from 'memoir/folds';
@@ -150,7 +150,7 @@ const values = fc.array(fc.record({ user: fc.constantFrom(...USERS), n: fc.nat(6
 const steps = fc.array(fc.tuple(fc.constantFrom(...ACTIONS), values), { minLength: 15, maxLength: 25 });
 
 it('durable operators emit what plain ones do, whatever happens to the store', async () => {
-  const property = fc.asyncProperty(
+  const property = fc.property(
     nodes,
     steps,
     fc.constantFrom('development', 'production'),

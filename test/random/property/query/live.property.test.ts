@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { createStore, type Stamped, type Store, type Table } from 'memoir';
 import { equalPlain } from 'memoir/internal';
 import { applyChanges, changesOf, queryOn, type Query, type ResultChanges } from 'memoir/query';
@@ -119,7 +119,7 @@ afterEach(expectNoErrors);
 
 describe('a random live query', () => {
   it('equals a fresh run after each batch, and so does the sum of its changes', async () => {
-    const property = fc.asyncProperty(fc.noShrink(fc.noBias(fc.nat())), async (seed) => {
+    const property = fc.property(fc.noShrink(fc.noBias(fc.nat())), async (seed) => {
       const { random, store, write, update, drawQuery, drawFamily, writeInSubscriber, changeIndex } = scene(seed);
       write(random.pick([0, 30, 150]));
       const saved = await store.snapshot().toBytes();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { createStore, table, type Transaction, type View } from 'memoir';
 import { applyChanges, changesOf, queryOn, type Query, type ResultChanges } from 'memoir/query';
@@ -48,7 +48,7 @@ function write(tx: Transaction<typeof tables>, random: TestRandom): void {
 
 afterEach(expectNoErrors);
 
-it('a long list that is edited in place emits the same as one that is compared as a whole', () => {
+it('a long list that is edited in place emits the same as one that is compared as a whole', async () => {
   const seen = { added: 0, removed: 0, moved: 0, changed: 0 };
   const property = fc.property(fc.noShrink(fc.noBias(fc.nat())), (seed) => {
     const random = new TestRandom(seed);
@@ -81,6 +81,6 @@ it('a long list that is edited in place emits the same as one that is compared a
         seen[kind] += changes.slice(1).filter((one) => one[kind].length > 0).length;
     }
   });
-  fc.assert(property, { numRuns: runs(20) });
+  await fc.assert(property, { numRuns: runs(20) });
   expect(Math.min(...Object.values(seen))).toBeGreaterThan(20);
 });

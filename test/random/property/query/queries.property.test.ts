@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { createStore } from 'memoir';
 import { equalPlain } from 'memoir/internal';
 import { queryOn, type Query } from 'memoir/query';
@@ -47,7 +47,7 @@ const seeds = fc.noShrink(fc.noBias(fc.nat()));
 
 describe('a random query', () => {
   it('gives what nested loops give, with any indexes: now, in the past and in transactions', async () => {
-    const property = fc.asyncProperty(seeds, async (seed) => {
+    const property = fc.property(seeds, async (seed) => {
       const { store, writes, check } = scene(seed, 30);
       check(store.now());
       store.transact((tx) => {
@@ -65,7 +65,7 @@ describe('a random query', () => {
 
   it('gives the same counts and extremes from indexes as nested loops', async () => {
     const plans: string[] = [];
-    const property = fc.asyncProperty(seeds, async (seed) => {
+    const property = fc.property(seeds, async (seed) => {
       const { store, cases, writes, check } = scene(seed, 60, 'totals');
       const before = store.now();
       plans.push(...cases.map(({ query }) => query.explain(before)));
@@ -85,7 +85,7 @@ describe('a random query', () => {
     expect(plans.filter((plan) => / in index\d/.test(plan)).length / plans.length).toBeGreaterThan(0.05);
   });
 
-  it('is the same after it was sent as JSON', () => {
+  it('is the same after it was sent as JSON', async () => {
     const property = fc.property(seeds, (seed) => {
       const { store, builder, cases, same } = scene(seed, 30);
       for (const { query } of cases) {
@@ -94,10 +94,10 @@ describe('a random query', () => {
         same(query, store.now(), received(store.now()), query(store.now()));
       }
     });
-    fc.assert(property, { numRuns: runs(20) });
+    await fc.assert(property, { numRuns: runs(20) });
   });
 
-  it('has pages that together are its whole result, and the same ones on the way back', () => {
+  it('has pages that together are its whole result, and the same ones on the way back', async () => {
     const property = fc.property(seeds, (seed) => {
       const { store, cases, same } = scene(seed, 60);
       for (const { query, options, expected } of cases.filter((one) => Number(one.options['limit']) > 0)) {
@@ -115,6 +115,6 @@ describe('a random query', () => {
         expect('previous' in page).toBe(Number(options['offset']) > 0 && page.rows.length > 0);
       }
     });
-    fc.assert(property, { numRuns: runs(30) });
+    await fc.assert(property, { numRuns: runs(30) });
   });
 });

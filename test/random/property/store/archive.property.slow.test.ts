@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
@@ -223,7 +223,7 @@ async function compare(stores: Stores, store: Store, except?: string): Promise<v
 
 describe('a store in files with a window of ten batches', () => {
   it('answers every question about the past as a store with everything in memory does', async () => {
-    const property = fc.asyncProperty(fc.nat(), async (seed) => {
+    const property = fc.property(fc.nat(), async (seed) => {
       const stores = new Stores(seed);
       stores.store = await stores.open();
       for (let i = 1; i <= 200; i++) {

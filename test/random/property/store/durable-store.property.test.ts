@@ -3,7 +3,7 @@
  * transactions, while appends to the log are delayed, and one may fail. Snapshots are saved at any time, and one may be
  * damaged before the store is reopened.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
@@ -109,7 +109,7 @@ async function expectSnapshotEquals(session: Session): Promise<void> {
 it('a store on a log equals a model, even if appends fail, and recovers all acknowledged transactions', async () => {
   const sessions = fc.array(sessionOptions, { minLength: 1, maxLength: 4 });
   await fc.assert(
-    fc.asyncProperty(sessions, async (all) => {
+    fc.property(sessions, async (all) => {
       const medium = new MemoryMedium();
       const initial = { rows: new Map(), sequence: 0, id: undefined };
       const world: World = { medium, states: [initial], given: new Map(), clock: 1000 };
@@ -137,7 +137,7 @@ it('a store with an index that has become unique opens only if no two rows have 
   const put = fc.record({ id, n: fc.integer({ min: 0, max: 9 }) });
   const batches = fc.array(fc.array(put, { minLength: 1, maxLength: 3 }), { maxLength: 5 });
   await fc.assert(
-    fc.asyncProperty(batches, fc.nat(5), async (all, saveAt) => {
+    fc.property(batches, fc.nat(5), async (all, saveAt) => {
       const medium = new MemoryMedium();
       const store = await openStore({ tables, log: medium.plan() });
       for (const [i, rows] of all.entries()) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
 import { createStore } from '../../../../src/entries/index.js';
@@ -12,7 +12,7 @@ const options = { ...bank, projections: [turnover], idWindow: 3, clock: () => 0 
 
 it('a fork equals a store that was given the same transactions from the start', async () => {
   await fc.assert(
-    fc.asyncProperty(payments, payments, payments, fc.boolean(), async (shared, ofParent, ofFork, isConverted) => {
+    fc.property(payments, payments, payments, fc.boolean(), async (shared, ofParent, ofFork, isConverted) => {
       using parent = createStore(options);
       using expected = createStore(options);
       const run = (store: typeof parent, list: typeof shared): void => {

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { it } from 'vitest';
 
 import { fileLog } from '../../../../src/entries/log-file.js';
@@ -25,7 +25,7 @@ function damage(dir: string, choice: number): void {
 
 it('readers that select get the same from a folder as readers of whole batches, and notice damage', () =>
   fc.assert(
-    fc.asyncProperty(histories, fc.nat(), async (history, choice) => {
+    fc.property(histories, fc.nat(), async (history, choice) => {
       const dir = testFolder();
       await using store = await openHistory(fileLog({ dir, fsync: 'never' }), history);
       await compareStreams(store, history);

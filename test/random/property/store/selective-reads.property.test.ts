@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { it } from 'vitest';
 
 import { sharedLog } from '../../../../src/storage/blocks/shared-log.js';
@@ -8,7 +8,7 @@ import { compareStreams, compareTimelines, histories, openHistory } from '../../
 
 it('readers that select get the same as readers of whole batches, across releases and erasures', () =>
   fc.assert(
-    fc.asyncProperty(histories, async (history) => {
+    fc.property(histories, async (history) => {
       const medium = new BlockMedium();
       const log = sharedLog(() => Promise.resolve(medium.openErasable()), { name: 'log' });
       await using store = await openHistory(log, history);

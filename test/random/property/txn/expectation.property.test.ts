@@ -2,7 +2,7 @@
  * Several writers read, and write later on the condition that the rows or the stream they read have not changed. Each
  * property also runs without this condition, and must fail then: this shows that the test can find a lost update.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
@@ -130,7 +130,7 @@ function changedInRange(store: ReturnType<typeof inMemory>, since: number, isInR
 async function checkBudgets(check: Check, numRuns: number, expectation: 'query' | 'stream'): Promise<void> {
   const request = fc.record({ group, n: fc.integer({ min: 1, max: 4 }), pause: fc.nat(3) });
   await fc.assert(
-    fc.asyncProperty(fc.array(request, { maxLength: 12, size: 'max' }), async (requests) => {
+    fc.property(fc.array(request, { maxLength: 12, size: 'max' }), async (requests) => {
       const store = await openStore({ tables, events, log: new MemoryMedium().plan() });
       const writers = requests.map(async ({ group: name, n: amount, pause }, i) => {
         for (let tries = 0; ; tries++) {
@@ -176,8 +176,8 @@ describe('a transaction that expects the result of a query to be unchanged', () 
   it('commits only if the result is the same, and fails only if a row in the range has changed', () =>
     checkQueries(checked, runs(500)));
 
-  it('can commit based on stale reads if the expectation is omitted', () => {
-    expect(() => checkQueries(unchecked, 500)).toThrow('Property failed');
+  it('can commit based on stale reads if the expectation is omitted', async () => {
+    await expect(checkQueries(unchecked, 500)).rejects.toThrow('Property failed');
   });
 });
 

@@ -3,7 +3,7 @@
  * validators. Some transactions fail, and some are written by a subscriber. Each validator must also reject a faulty
  * record.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
@@ -89,8 +89,8 @@ function run(transactions: readonly Transaction[], keep: number): Omit<History, 
 const transactions = fc.array(transaction, { maxLength: 20 });
 
 describe('a store', () => {
-  it.each(Object.keys(validators))('has the guarantee %s for random transactions', (name) => {
-    fc.assert(
+  it.each(Object.keys(validators))('has the guarantee %s for random transactions', async (name) => {
+    await fc.assert(
       fc.property(transactions, fc.constantFrom(3, 1_000), (list, keep) => {
         const history = { ...run(list, keep), twin: run(list, keep).batches };
         expect(validators[name]!(history)).toBeUndefined();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
@@ -50,8 +50,8 @@ describe('an update with a patch', () => {
   it.each([
     ['but refuses undefined', {}],
     ['also for undefined in an entry of 0.12', CLEARS],
-  ])('has the result or the error of a function that spreads the row and the patch, %s', (_, rules) => {
-    fc.assert(
+  ])('has the result or the error of a function that spreads the row and the patch, %s', async (_, rules) => {
+    await fc.assert(
       fc.property(fc.array(patches, { maxLength: 8 }), (all) => {
         const [patched, spread] = [storeWithRow(rules), storeWithRow(rules)];
         for (const fields of all) {

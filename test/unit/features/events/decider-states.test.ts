@@ -6,7 +6,6 @@ import { eitherDecider, tryDecideOn } from '../../../../src/entries/fp.js';
 import { createStore, decideOn, event, openStore, table, type Emitter } from '../../../../src/entries/index.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
 import { copyState } from '../../../../src/features/events/decider-states/state-copy.js';
-import { deferred } from '../../../../src/platform/async/promises.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { testCluster } from '../../../support/state-machines/nodes.js';
 import { olderRules } from '../../../support/stores/older-rules.js';
@@ -133,7 +132,7 @@ describe('a repeated decision', () => {
     const by = { ...summing().by, decide: () => [] };
     const sumIn = (tx: object) => decideOn(tx as Tx, 's', by, 0).state.sum;
     thrice(() => expect(store.transact(sumIn).result).toBe(500));
-    const erased = deferred();
+    const erased = Promise.withResolvers<void>();
     const running = store.transactAsync((tx) => erased.promise.then(() => (thrice(() => sumIn(tx)), sumIn(tx))));
     await store.erase({ table: 'users', key: 'ada' });
     expect(keptBytes(store)).toBe(0);

@@ -19,7 +19,6 @@ import { fileLog } from '../../../../src/entries/log-file.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
 import { CodeRecord } from '../../../../src/features/scrub/code-record.js';
 import { Scrub } from '../../../../src/features/scrub/scrub.js';
-import { deferred } from '../../../../src/platform/async/promises.js';
 import { platform } from '../../../../src/platform/platform.js';
 import { eventually } from '../../../support/async/eventually.js';
 import { suiteFolder, testFolder } from '../../../support/folders/temporary-folders.js';
@@ -58,7 +57,7 @@ async function fill(projections: readonly Projection[]): Promise<void> {
 
 /** Opens a standby, and resolves when it is warm. */
 async function standBy(one: Projection) {
-  const warm = deferred();
+  const warm = Promise.withResolvers<void>();
   const opening = open([one], { standby: { onChange: () => warm.resolve() } });
   await warm.promise;
   return { opening };
@@ -198,7 +197,7 @@ describe('a log of more than 100,000 batches', () => {
   });
 
   it('is repaired in the background otherwise, while writes wait in their order', async () => {
-    const rebuilding = deferred();
+    const rebuilding = Promise.withResolvers<void>();
     let calls = 0;
     const { store, total, reasons } = await open([
       revenue((order) => {
@@ -332,7 +331,7 @@ describe('in a cluster', () => {
     await old[0].run('order', 1);
     for (const node of old) await node.waitForRelease().then(() => node.read(() => 0));
     for (const node of old) await node.close();
-    const resumed = deferred();
+    const resumed = Promise.withResolvers<void>();
     // oxlint-disable-next-line typescript/unbound-method
     const { runNext } = Scrub.prototype;
     const held = vi.spyOn(Scrub.prototype, 'runNext').mockImplementation(function (this: Scrub) {

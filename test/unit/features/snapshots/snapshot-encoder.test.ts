@@ -28,7 +28,9 @@ describe('a snapshot whose newest batch is large', () => {
     const chunks: Uint8Array[] = [];
     for await (const chunk of store.snapshot().chunks()) chunks.push(chunk);
     expect(Math.max(...chunks.map(({ length }) => length))).toBeLessThan(2 ** 17);
-    const snapshot = await readSnapshot(new Uint8Array(await new Blob(chunks).arrayBuffer()));
+    const snapshot = await readSnapshot(
+      new Uint8Array(await new Blob(chunks as Uint8Array<ArrayBuffer>[]).arrayBuffer()),
+    );
     const restored = createStore({ tables, events, snapshot });
     expect(restored.now().rows.get(COUNT - 1)).toEqual({ id: COUNT - 1, text: `row ${COUNT - 1}` });
   });

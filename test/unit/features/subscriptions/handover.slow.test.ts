@@ -16,7 +16,6 @@ import { sharedLog } from '../../../../src/entries/log-shared.js';
 import { fileLogs, openStores } from '../../../../src/entries/stores.js';
 import { localCluster } from '../../../../src/entries/testing.js';
 import type { AnyMessage } from '../../../../src/features/subscriptions/subscription-types.js';
-import { deferred } from '../../../../src/platform/async/promises.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { messagesOf, type Subscribable } from '../../../support/stores/subscribers.js';
@@ -106,7 +105,7 @@ async function replace(
 
   const old = await open();
   for (let value = 0; value < BACKLOG; value++) await old.put(value);
-  const closing = deferred();
+  const closing = Promise.withResolvers<void>();
   const emitted = vi.fn<() => void>();
   let error: unknown;
   pipe(messagesOf(old.store, SEARCH).pipe(tap(emitted)), async (message) => {
@@ -169,7 +168,7 @@ it('waits for a slow handler', async () => {
 });
 
 it('gives up on a handler that hangs', async () => {
-  const hanging: Pipe = (messages) => inOrder(messages, () => deferred().promise);
+  const hanging: Pipe = (messages) => inOrder(messages, () => Promise.withResolvers<void>().promise);
   expect(await replace(folder(), HANDOVER, hanging)).toMatchObject({ old: 0, error: { code: 'StoreClosed' } });
 });
 

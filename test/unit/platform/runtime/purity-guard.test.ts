@@ -135,7 +135,7 @@ describe('purely', () => {
     Math.random = random;
   });
 
-  it('restores the globals after nested calls and errors', () => {
+  it('restores the globals after nested calls and errors', async () => {
     interface Nest {
       readonly throws: boolean;
       readonly uses: boolean;
@@ -155,7 +155,7 @@ describe('purely', () => {
       });
     };
     const isImpure = ({ uses, inner }: Nest): boolean => uses || inner.some(isImpure);
-    fc.assert(
+    await fc.assert(
       fc.property(nested(3), (one) => {
         const expected = isImpure(one) ? 'Math.random' : one.throws ? 'my error' : undefined;
         if (expected === undefined) run(one);

@@ -2,7 +2,6 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 
 import { openStore } from '../../../../src/entries/index.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
-import { deferred } from '../../../../src/platform/async/promises.js';
 import { OnlineBuild } from '../../../../src/projections/building/online-build.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { bids, events, prices, tables, wealth } from '../../../support/projections/auctions.js';
@@ -34,8 +33,8 @@ async function deployment() {
 
 /** Stops the next build just before its swap. */
 function holdNextBuild() {
-  const reached = deferred();
-  const released = deferred();
+  const reached = Promise.withResolvers<void>();
+  const released = Promise.withResolvers<void>();
   const spy = vi.spyOn(OnlineBuild.prototype, 'inspect').mockImplementationOnce(() => {
     reached.resolve();
     return released.promise;

@@ -5,7 +5,6 @@ import { openStore, schedule, table } from 'memoir';
 import { describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
 
-import { deferred } from '../../../../src/platform/async/promises.js';
 import { findClaim } from '../../../../src/storage/s3/head-access.js';
 import { isWritable } from '../../../../src/tools/lifecycle/health.js';
 import { ClaimingProgram as Program, TAKEOVER_MS } from '../../../support/logs/claiming-program.js';
@@ -103,7 +102,7 @@ describe('a claim that is not renewed', () => {
 
   it('aborts running handlers, and starts no other until the renewal', async () => {
     await using program = (await running()).setOutage(true);
-    const handler = deferred();
+    const handler = Promise.withResolvers<void>();
     const onDelivery = vi.fn<Program['onDelivery']>(() => handler.promise);
     program.onDelivery = onDelivery;
     await program.store.transact((tx) => void tx.emit('Added', { id: 2 }));

@@ -8,7 +8,6 @@ import { describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
 
 import { readBackup } from '../../../../src/storage/s3/head.js';
-import { deferred } from '../../../../src/platform/async/promises.js';
 import { ClaimingProgram as Program } from '../../../support/logs/claiming-program.js';
 import { Machine, MemoryBucket, REQUEST_FAULTS } from '../../../support/logs/memory-bucket.js';
 
@@ -255,7 +254,7 @@ describe('a takeover', () => {
 
   it("keeps the deliveries since the restore for from: 'restore', also across a later handover", async () => {
     const old = await running();
-    const handler = deferred();
+    const handler = Promise.withResolvers<void>();
     old.onDelivery = () => handler.promise;
     await old.store.transact((tx) => void tx.emit('Added', { id: 2 }));
     await old.log.flush();
@@ -349,7 +348,7 @@ describe('the holder of the claim', () => {
 
   it('stops its writes and its running handlers when it was replaced, and keeps its folder', async () => {
     await using old = await running();
-    const handler = deferred();
+    const handler = Promise.withResolvers<void>();
     const onDelivery = vi.fn<Program['onDelivery']>(() => handler.promise);
     old.onDelivery = onDelivery;
     const { offset } = await old.store.transact((tx) => void tx.emit('Added', { id: 2 }));

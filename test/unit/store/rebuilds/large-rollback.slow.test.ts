@@ -5,7 +5,6 @@ import { fileLog } from 'memoir/log/file';
 import { sharedLog } from 'memoir/log/shared';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
-import { deferred } from '../../../../src/platform/async/promises.js';
 import { DurableWriter } from '../../../../src/store/writers/durable-writer.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
@@ -37,7 +36,7 @@ const failSnapshot = () => replaceSnapshot(() => Promise.reject(new MemoirError(
 describe('with one writer', () => {
   it('the writer warns, and accepts writes only after its snapshot; a process that starts before refuses', async () => {
     const releases = inDatabase('one');
-    const [reached, allowed] = [deferred(), deferred()];
+    const [reached, allowed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
     replaceSnapshot((save) => {
       reached.resolve();
       return allowed.promise.then(save);
@@ -129,7 +128,7 @@ describe('on a folder', () => {
     const releases = inFolder();
     await releases.fill();
     await using canary = await releases.open(2);
-    const warm = deferred();
+    const warm = Promise.withResolvers<void>();
     const standby = { onChange: ({ isWarm }: { isWarm: boolean }) => isWarm && warm.resolve() };
     const opening = releases.open(1, { rebuild, standby });
     await warm.promise;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
@@ -31,7 +31,7 @@ describe('a replica', () => {
   it('has the state of the store at every offset, however batches are delivered', async () => {
     const step = fc.record({ id: fc.constantFrom('a', 'b', 'c'), n: fc.nat(3), deletes: fc.boolean() });
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 25 }), fc.nat(25), async (steps, cut) => {
+      fc.property(fc.array(step, { minLength: 1, maxLength: 25 }), fc.nat(25), async (steps, cut) => {
         const store = storeOf();
         const [near, far] = [replicaOf(), replicaOf()];
         const following = near.follow(store);

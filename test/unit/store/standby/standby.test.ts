@@ -9,7 +9,6 @@ import { beforeEach, describe, expect, it } from 'vitest';
 
 import { snapshotsIn } from '../../../../src/storage/file/files/file-names.js';
 import { nodeHost } from '../../../../src/storage/file/host/node-host.js';
-import { deferred } from '../../../../src/platform/async/promises.js';
 import { settingsWith } from '../../../../src/store/opening/open-log.js';
 import { WarmState } from '../../../../src/store/standby/warm-state.js';
 import { eventually } from '../../../support/async/eventually.js';
@@ -43,7 +42,7 @@ describe('a standby', () => {
   it('takes over when the writer closes, without a limit on the wait', async () => {
     const log = folder();
     const old = await filledTasks(release, log);
-    const warm = deferred();
+    const warm = Promise.withResolvers<void>();
     const opening = openTasks({ ...release, standby: { onChange: warm.resolve } }, log);
     await warm.promise;
     await writeTasks(old);
@@ -55,7 +54,7 @@ describe('a standby', () => {
     const log = folder();
     const old = await filledTasks(release, log);
     const standby = new TestStandby<TaskStore>(release, log);
-    const loading = deferred();
+    const loading = Promise.withResolvers<void>();
     standby.beforeLoad = async () => {
       loading.resolve();
       await eventually(() => expect(standby.states).toHaveLength(1));

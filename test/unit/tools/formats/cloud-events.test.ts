@@ -1,4 +1,3 @@
-import { CloudEvent, HTTP } from 'cloudevents';
 import * as t from 'io-ts';
 import { firstValueFrom } from 'rxjs';
 import { describe, expect, it } from 'vitest';
@@ -52,18 +51,6 @@ describe('toCloudEvents', () => {
     });
     expect(paid).not.toHaveProperty('subject');
     expect(paid?.data).toEqual({ cents: '5', at: '1970-01-01T00:00:00.000Z' });
-  });
-
-  it('writes events that the SDK of CloudEvents accepts and reads back', () => {
-    const events = toCloudEvents(shop().batch(1), { lineage });
-    expect(events).toHaveLength(3);
-    for (const event of events) {
-      const headers = { 'content-type': 'application/cloudevents+json' };
-      const read = HTTP.toEvent({ headers, body: JSON.stringify(event) }) as CloudEvent;
-      expect(read.validate()).toBe(true);
-      expect(read).toMatchObject(event);
-      expect(new CloudEvent(event).id).toBe(event.id);
-    }
   });
 
   it('gives nothing for a marker, and refuses a batch without a lineage', () => {

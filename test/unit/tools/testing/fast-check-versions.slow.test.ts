@@ -8,14 +8,10 @@ import { expect, it } from 'vitest';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { root } from '../../../support/repository/repository.js';
 
-/** fast-check 5 needs Node 22.12. */
-const isOldNode = process.versions.node.startsWith('20.');
-
 it.for([
-  ['4', 'fast-check'],
-  ['5', 'fast-check-5'],
-] as const)('fsmContract passes and fails machines with fast-check %s', async ([major, name], { skip }) => {
-  skip(major === '5' && isOldNode);
+  ['4', 'fast-check-4'],
+  ['5', 'fast-check'],
+] as const)('fsmContract passes and fails machines with fast-check %s', async ([major, name]) => {
   const outfile = join(testFolder(), 'program.mjs');
   await build({
     absWorkingDir: root,
@@ -24,7 +20,7 @@ it.for([
     bundle: true,
     platform: 'node',
     format: 'esm',
-    target: 'node20',
+    target: 'node26',
     banner: { js: "const require = process.getBuiltinModule('node:module').createRequire(import.meta.url);" },
     outfile,
   });

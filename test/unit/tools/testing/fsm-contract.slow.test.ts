@@ -1,6 +1,6 @@
 import { fileURLToPath } from 'node:url';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import type { Entry } from '../../../../src/entries/fsm.js';

@@ -4,7 +4,6 @@ import { expect, it, onTestFinished } from 'vitest';
 import { createStore, effects, openStore } from '../../../../src/entries/index.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
 import { serve } from '../../../../src/entries/server.js';
-import { deferred } from '../../../../src/platform/async/promises.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import {
   authenticate,
@@ -48,8 +47,8 @@ it('ends streams', async () => {
 });
 
 it('lets an effect run a command while the store closes', async () => {
-  const started = deferred();
-  const charged = deferred();
+  const started = Promise.withResolvers<void>();
+  const charged = Promise.withResolvers<void>();
   const events = { Ordered: t.strict({}) };
   const charge = effects({
     name: 'charge',

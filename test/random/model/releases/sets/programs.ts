@@ -1,6 +1,5 @@
 // The releases of a set of stores. Beside their definitions, they have upgrades and an effect.
 import { effects, upgrade } from '../../../../../src/entries/index.js';
-import { getOrInsert } from '../../../../../src/platform/collections/maps.js';
 import type { Db, Event, Store, Tx } from '../../harness/store-types.js';
 import { changes } from '../changes.js';
 import {
@@ -141,7 +140,7 @@ function definitionsOf(program: Program) {
 const definitions = new WeakMap<Program, ReturnType<typeof definitionsOf>>();
 
 export function programOptions(program: Program, deliver: (event: Event, context: { store?: string }) => void) {
-  const options = getOrInsert(definitions, program, () => definitionsOf(program));
+  const options = definitions.getOrInsertComputed(program, () => definitionsOf(program));
   const handlers = handledIn(program).map(({ name }) => [name, deliver]);
   const effect = { name: 'mails', events: options.events, on: Object.fromEntries(handlers) };
   return { ...options, effects: handlers.length > 0 ? [effects(effect as never)] : [] };

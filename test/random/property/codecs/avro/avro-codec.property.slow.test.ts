@@ -5,7 +5,7 @@
 import { Buffer } from 'node:buffer';
 
 import avsc from 'avsc';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
@@ -42,13 +42,13 @@ describe('rows encoded as Avro', () => {
 
   it('are unaffected by also writing canonical bytes, for any string length', () => checkBothEncodingsOfTexts(avro));
 
-  it('have the bytes that avsc makes', () => {
+  it('have the bytes that avsc makes', async () => {
     const check = (shape: Shape, row: unknown) => {
       const { type } = avscTypeOf(shape, 'tests');
       expect(encodeRow(avro, shape, row)).toEqual(new Uint8Array(type.toBuffer(row)));
     };
     const property = fc.property(shapedRows, ({ shape, rows }) => rows.forEach((row) => check(shape, row)));
-    fc.assert(property, { numRuns: runs(200) });
+    await fc.assert(property, { numRuns: runs(200) });
     const Row = t.intersection([
       t.strict({ text: t.string, n: t.number, list: t.array(t.string), state: t.keyof({ on: null, 'o"ff': null }) }),
       t.partial({ more: t.string, state2: t.keyof({ a: null, b: null, c: null }) }),
@@ -61,8 +61,8 @@ describe('rows encoded as Avro', () => {
       }
   });
 
-  it('can be decoded by avsc with the schema alone', () => {
-    fc.assert(
+  it('can be decoded by avsc with the schema alone', async () => {
+    await fc.assert(
       fc.property(shapedRows, ({ shape, rows }) => {
         const { schema } = avro.coder(shape, 'tests.rows');
         const type = avsc.Type.forSchema(JSON.parse(JSON.stringify(schema)) as avsc.Schema, { wrapUnions: 'always' });

@@ -1,6 +1,6 @@
 import { Buffer } from 'node:buffer';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
@@ -42,17 +42,17 @@ const rows = fc
   .map((row) => normalizeRows(codec, [row])[0])
   .filter((row) => row !== undefined);
 
-it('reads every row without avsc', () => {
+it('reads every row without avsc', async () => {
   const read = rowReader(shape, [])!;
   const property = fc.property(rows, (row) => {
     const from = new ByteReader(encodeRow(avro, shape, row));
     expectEqualRows(read(from), row);
     expect(from.done).toBe(true);
   });
-  fc.assert(property, { numRuns: runs(2000) });
+  await fc.assert(property, { numRuns: runs(2000) });
 });
 
-it('decodes corrupted bytes as avsc does, or throws Damaged', () => {
+it('decodes corrupted bytes as avsc does, or throws Damaged', async () => {
   const read = rowReader(shape, [])!;
   const { type } = avscTypeOf(shape, 'tests');
   const property = fc.property(rows, fc.nat(), fc.nat(255), (row, at, byte) => {
@@ -70,7 +70,7 @@ it('decodes corrupted bytes as avsc does, or throws Damaged', () => {
     expectEqualRows(found, value);
     expect(from.at).toBe(offset);
   });
-  fc.assert(property, { numRuns: runs(5000) });
+  await fc.assert(property, { numRuns: runs(5000) });
 });
 
 it('leaves to avsc an integer beyond 2^53, and a list of several blocks', () => {
@@ -80,7 +80,7 @@ it('leaves to avsc an integer beyond 2^53, and a list of several blocks', () => 
   expect(read(Uint8Array.of(2, 2, 2, 0x61, 2, 2, 0x62, 0))).toEqual({ int: 1, list: ['a', 'b'] });
 });
 
-it('reads rows without optional fields, and treats the names of fields as text', () => {
+it('reads rows without optional fields, and treats the names of fields as text', async () => {
   const types = { ...typesOf('": 1, `${a}`\\\n'), 7: { codec: t.string, values: strings } };
   const own = t.strict(pick(types, 'codec'));
   const ownShape = shapeOf(own) as RecordShape;
@@ -89,5 +89,5 @@ it('reads rows without optional fields, and treats the names of fields as text',
     for (const row of normalizeRows(own, [given]))
       expectEqualRows(read(new ByteReader(encodeRow(avro, ownShape, row))), row);
   });
-  fc.assert(property, { numRuns: runs(200) });
+  await fc.assert(property, { numRuns: runs(200) });
 });

@@ -1,10 +1,10 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
 import { readShortText } from '../../../../../src/codecs/avro/short-text.js';
 import { ASCII_MAX } from '../../../../../src/codecs/bytes/ascii.js';
 
-it('reads ASCII text of every short length, twice alike, and nothing else', () => {
+it('reads ASCII text of every short length, twice alike, and nothing else', async () => {
   const codes = fc.array(fc.nat(127), { minLength: ASCII_MAX + 1, maxLength: ASCII_MAX + 1 });
   const property = fc.property(codes, fc.nat(), (all, place) => {
     for (let length = 0; length <= all.length; length++) {
@@ -16,7 +16,7 @@ it('reads ASCII text of every short length, twice alike, and nothing else', () =
       expect(read()).toBeUndefined();
     }
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 it('tells apart more short texts than its cache holds', () => {

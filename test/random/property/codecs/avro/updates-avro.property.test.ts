@@ -1,5 +1,5 @@
 /** Compares the writer of updates, which copies the bytes of unchanged fields, with writing each row by itself. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
 import { avro } from 'memoir/avro';
@@ -86,7 +86,7 @@ function outcomeOf(start: number, write: (to: ByteWriter) => void): Uint8Array |
   }
 }
 
-it('an update has the bytes, or the error, of its two rows written by themselves', () => {
+it('an update has the bytes, or the error, of its two rows written by themselves', async () => {
   const property = fc.property(updates, fc.nat(1000), ({ shape, before, after }, start) => {
     const { write } = avro.coder(shape, 'tests');
     const plain = outcomeOf(start, (to) => {
@@ -99,5 +99,5 @@ it('an update has the bytes, or the error, of its two rows written by themselves
     const { type } = avscTypeOf(shape, 'tests');
     expect(plain.subarray(start)).toEqual(Uint8Array.of(...type.toBuffer(before), 2, ...type.toBuffer(after)));
   });
-  fc.assert(property, { numRuns: runs(500) });
+  await fc.assert(property, { numRuns: runs(500) });
 });

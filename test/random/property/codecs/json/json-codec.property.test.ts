@@ -1,7 +1,7 @@
 /**
  * Encodes rows of random codecs as JSON, with difficult names and with values at the limits of their types.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { ByteReader } from '../../../../../src/codecs/bytes/byte-reader.js';
@@ -31,8 +31,8 @@ describe('rows encoded as JSON', () => {
 
   it('are unaffected by also writing canonical bytes, for any string length', () => checkBothEncodingsOfTexts(json));
 
-  it('can be parsed with JSON.parse', () => {
-    fc.assert(
+  it('can be parsed with JSON.parse', async () => {
+    await fc.assert(
       fc.property(shapedRows, ({ shape, rows }) => {
         for (const row of rows) {
           const text = new ByteReader(encodeRow(json, shape, row)).string();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { ByteWriter } from '../../../../../src/codecs/bytes/byte-writer.js';
@@ -17,9 +17,9 @@ function written(write: (to: ByteWriter) => void): string {
 }
 
 describe('writeJsonString', () => {
-  it('writes the same text as JSON.stringify', () => {
+  it('writes the same text as JSON.stringify', async () => {
     const strings = fc.oneof(texts, fc.string({ unit: codePoint }), fc.string({ unit: codePoint, minLength: 100 }));
-    fc.assert(
+    await fc.assert(
       fc.property(strings, (text) => {
         expect(written((to) => writeJsonString(text, to))).toBe(JSON.stringify(text));
       }),
@@ -29,10 +29,10 @@ describe('writeJsonString', () => {
 });
 
 describe('writeJsonNumber', () => {
-  it('writes finite numbers as JSON.stringify does', () => {
+  it('writes finite numbers as JSON.stringify does', async () => {
     const powers = fc.integer({ min: 0, max: 21 }).chain((n) => fc.constantFrom(10 ** n - 1, 10 ** n, 10 ** n + 1));
     const numbers = fc.oneof(powers, fc.maxSafeInteger(), fc.double({ noNaN: true, noDefaultInfinity: true }));
-    fc.assert(
+    await fc.assert(
       fc.property(numbers, (value) => {
         fc.pre(!Object.is(value, -0));
         expect(written((to) => writeJsonNumber(value, to))).toBe(JSON.stringify(value));

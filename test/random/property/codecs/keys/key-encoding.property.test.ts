@@ -2,7 +2,7 @@
  * Compares and encodes random keys. Their parts come from small sets, so that equal parts, common prefixes and values
  * next to a limit are frequent: the limits of UTF-8 and UTF-16 ranges, of the lengths of bigints, and −0.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { decodeKey, encodeKey } from '../../../../../src/codecs/keys/key-encoding.js';
@@ -102,8 +102,8 @@ const startsWith = (bytes: Uint8Array, start: Uint8Array): boolean =>
   compareBytes(bytes.subarray(0, start.length), start) === 0;
 
 /** Calls `check` with random values. Its result is ignored, as fast-check would treat false as a failure. */
-function forAll<T>(values: fc.Arbitrary<T>, check: (value: T) => unknown): void {
-  fc.assert(
+async function forAll<T>(values: fc.Arbitrary<T>, check: (value: T) => unknown): Promise<void> {
+  await fc.assert(
     fc.property(values, (value) => void check(value)),
     { numRuns: runs(1000) },
   );
@@ -120,8 +120,8 @@ describe('the order of keys', () => {
     expect(wrongPairs).toEqual([]);
   });
 
-  it('is total: the result is -1, 0 or 1, and 0 only for equal keys', () => {
-    forAll(pair, ([a, b]) => {
+  it('is total: the result is -1, 0 or 1, and 0 only for equal keys', async () => {
+    await forAll(pair, ([a, b]) => {
       expect([-1, 0, 1]).toContain(compareKeys(a, b));
       expect(compareKeys(a, a)).toBe(0);
       expect(compareKeys(a, b) === 0).toBe(
@@ -130,12 +130,12 @@ describe('the order of keys', () => {
     });
   });
 
-  it('is antisymmetric', () => {
-    forAll(pair, ([a, b]) => expect(compareKeys(a, b) + compareKeys(b, a)).toBe(0));
+  it('is antisymmetric', async () => {
+    await forAll(pair, ([a, b]) => expect(compareKeys(a, b) + compareKeys(b, a)).toBe(0));
   });
 
-  it('is transitive', () => {
-    forAll(triple, (keys) => {
+  it('is transitive', async () => {
+    await forAll(triple, (keys) => {
       for (const a of keys) {
         for (const b of keys) {
           for (const c of keys)
@@ -145,72 +145,72 @@ describe('the order of keys', () => {
     });
   });
 
-  it('puts a key before all keys that start with it', () => {
-    forAll(fc.tuple(key, fc.array(part, { minLength: 1, maxLength: 3 })), ([start, rest]) => {
+  it('puts a key before all keys that start with it', async () => {
+    await forAll(fc.tuple(key, fc.array(part, { minLength: 1, maxLength: 3 })), ([start, rest]) => {
       expect(compareKeys(start, [...start, ...rest])).toBe(-1);
     });
   });
 
-  it('puts null before booleans, numbers, bigints, Dates and strings, in this order', () => {
+  it('puts null before booleans, numbers, bigints, Dates and strings, in this order', async () => {
     const rank = (value: KeyPart): number =>
       value === null ? 0 : ['boolean', 'number', 'bigint', 'object', 'string'].indexOf(typeof value) + 1;
-    forAll(fc.tuple(part, part), ([a, b]) => {
+    await forAll(fc.tuple(part, part), ([a, b]) => {
       if (rank(a) !== rank(b)) expect(compareParts(a, b)).toBe(Math.sign(rank(a) - rank(b)));
     });
   });
 
-  it('is the order of values for booleans, numbers, bigints and Dates', () => {
+  it('is the order of values for booleans, numbers, bigints and Dates', async () => {
     const sameType = fc.oneof(
       fc.tuple(number, number),
       fc.tuple(bigint, bigint),
       fc.tuple(date, date),
       fc.tuple(fc.boolean(), fc.boolean()),
     );
-    forAll(sameType, ([a, b]) => expect(compareParts(a, b)).toBe(a < b ? -1 : a > b ? 1 : 0));
+    await forAll(sameType, ([a, b]) => expect(compareParts(a, b)).toBe(a < b ? -1 : a > b ? 1 : 0));
   });
 
-  it('is the order of UTF-8 bytes for strings', () => {
+  it('is the order of UTF-8 bytes for strings', async () => {
     const strings = fc.oneof(
       fc.tuple(string, string),
       fc.tuple(string, string, string).map(([start, a, b]): [string, string] => [start + a, start + b]),
     );
-    forAll(strings, ([a, b]) => expect(compareStrings(a, b)).toBe(compareBytes(utf8(a), utf8(b))));
+    await forAll(strings, ([a, b]) => expect(compareStrings(a, b)).toBe(compareBytes(utf8(a), utf8(b))));
   });
 });
 
 describe('encoded keys', () => {
-  it('have the order of the keys', () => {
-    forAll(pair, ([a, b]) => expect(compareBytes(encodeKey(a), encodeKey(b))).toBe(compareKeys(a, b)));
+  it('have the order of the keys', async () => {
+    await forAll(pair, ([a, b]) => expect(compareBytes(encodeKey(a), encodeKey(b))).toBe(compareKeys(a, b)));
   });
 
-  it('decode to equal keys with the same types', () => {
+  it('decode to equal keys with the same types', async () => {
     for (const value of SORTED_PARTS) expect(decodeKey(encodeKey([value]))).toEqual([value]);
-    forAll(key, (original) => {
+    await forAll(key, (original) => {
       const decoded = decodeKey(encodeKey(original));
       expect(decoded).toEqual(original.map((value) => (value === 0 ? 0 : value)));
       expect(decoded.every(isKeyPart)).toBe(true);
     });
   });
 
-  it('start with the bytes of another key if and only if the key starts with that key', () => {
-    forAll(pair, ([a, b]) => {
+  it('start with the bytes of another key if and only if the key starts with that key', async () => {
+    await forAll(pair, ([a, b]) => {
       const isPrefix = a.length <= b.length && compareKeys(a, b.slice(0, a.length)) === 0;
       expect(startsWith(encodeKey(b), encodeKey(a))).toBe(isPrefix);
     });
   });
 
-  it('start with the bytes of a string without terminator if and only if their string starts with it', () => {
+  it('start with the bytes of a string without terminator if and only if their string starts with it', async () => {
     const strings = fc.oneof(
       fc.tuple(string, string),
       fc.tuple(string, string).map(([a, b]): [string, string] => [a, a + b]),
     );
-    forAll(strings, ([a, b]) =>
+    await forAll(strings, ([a, b]) =>
       expect(startsWith(encodeKey([b]), encodeKey([a]).subarray(0, -2))).toBe(b.startsWith(a)),
     );
   });
 
-  it('throw TokenInvalid if they are truncated within a part', () => {
-    forAll(fc.tuple(key, part, fc.nat()), ([start, last, cut]) => {
+  it('throw TokenInvalid if they are truncated within a part', async () => {
+    await forAll(fc.tuple(key, part, fc.nat()), ([start, last, cut]) => {
       const from = encodeKey(start).length;
       const bytes = encodeKey([...start, last]);
       const size = bytes.length - from;
@@ -219,7 +219,7 @@ describe('encoded keys', () => {
     });
   });
 
-  it('are unique: all other bytes throw TokenInvalid', () => {
+  it('are unique: all other bytes throw TokenInvalid', async () => {
     const tag = fc.constantFrom(0x10, 0x20, 0x21, 0x30, 0x40, 0x41, 0x50, 0x60);
     const byte = fc.oneof(tag, fc.constantFrom(0x00, 0x01, 0x7f, 0x80, 0xc0, 0xfe, 0xff), fc.nat({ max: 255 }));
     const end = fc.constantFrom(0x00, 0x7f, 0x80, 0xff);
@@ -243,7 +243,7 @@ describe('encoded keys', () => {
         return changed;
       }),
     );
-    forAll(bytes, (encoded) => {
+    await forAll(bytes, (encoded) => {
       const code = errorCode(encoded);
       expect([undefined, 'TokenInvalid']).toContain(code);
       if (code === undefined) expect(encodeKey(decodeKey(encoded))).toEqual(encoded);

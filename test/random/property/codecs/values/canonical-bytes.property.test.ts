@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
 import { ByteWriter } from '../../../../../src/codecs/bytes/byte-writer.js';
@@ -12,10 +12,10 @@ function canonical(value: unknown): Uint8Array {
   return to.since(0);
 }
 
-it('writes the same bytes before and after code is generated for the names of an object', () => {
+it('writes the same bytes before and after code is generated for the names of an object', async () => {
   const name = fc.oneof(fc.constantFrom(...NAMES, '"', '\u2028', '${x}', 'x'.repeat(70)), fc.string());
   const pairs = fc.uniqueArray(fc.tuple(name, plain), { selector: ([one]) => one, maxLength: 20 });
-  fc.assert(
+  await fc.assert(
     fc.property(pairs, (fields) => {
       const value = fromPairs(fields);
       const first = canonical(value);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { lowerCase } from '../../../../../src/codecs/values/lower-case.js';
@@ -13,8 +13,8 @@ const character = fc.oneof(
 const texts = fc.string({ unit: character, maxLength: 8 });
 
 describe('lowerCase', () => {
-  it('is idempotent, and converts each code point separately to one code point', () => {
-    fc.assert(
+  it('is idempotent, and converts each code point separately to one code point', async () => {
+    await fc.assert(
       fc.property(texts, (text) => {
         const lower = lowerCase(text);
         expect(lowerCase(lower)).toBe(lower);

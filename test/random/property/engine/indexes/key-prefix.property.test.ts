@@ -1,7 +1,7 @@
 /**
  * Encodes the prefixes of random keys of all types, many of which are close to the length limit of a prefix.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
 import { encodeKey } from '../../../../../src/codecs/keys/key-encoding.js';
@@ -56,8 +56,8 @@ function wordsOf(parts: Key, padding: 0x00 | 0xff = 0x00): number[] {
   return words;
 }
 
-it('the prefix of a key without numbers consists of the first bytes of the encoded key', () => {
-  fc.assert(
+it('the prefix of a key without numbers consists of the first bytes of the encoded key', async () => {
+  await fc.assert(
     fc.property(keyWithoutNumbers, fc.constantFrom(0x00, 0xff), (parts, padding) => {
       expect(bytesOf(parts, false, padding)).toEqual(padded(encodeKey(parts), padding));
     }),
@@ -65,8 +65,8 @@ it('the prefix of a key without numbers consists of the first bytes of the encod
   );
 });
 
-it('the prefix of a partial string has no terminator', () => {
-  fc.assert(
+it('the prefix of a partial string has no terminator', async () => {
+  await fc.assert(
     fc.property(keyWithoutNumbers, text, fc.constantFrom(0x00, 0xff), (parts, start, padding) => {
       const terminated = encodeKey([...parts, start]);
       const partial = terminated.subarray(0, terminated.length - 2);
@@ -76,8 +76,8 @@ it('the prefix of a partial string has no terminator', () => {
   );
 });
 
-it('prefixes never contradict the order of keys', () => {
-  fc.assert(
+it('prefixes never contradict the order of keys', async () => {
+  await fc.assert(
     fc.property(key, key, key, (common, restOfA, restOfB) => {
       const a = [...common, ...restOfA];
       const b = [...common, ...restOfB];
@@ -87,8 +87,8 @@ it('prefixes never contradict the order of keys', () => {
   );
 });
 
-it('the two paddings of a key enclose the keys that begin with it', () => {
-  fc.assert(
+it('the two paddings of a key enclose the keys that begin with it', async () => {
+  await fc.assert(
     fc.property(key, key, (start, rest) => {
       const words = wordsOf([...start, ...rest]);
       expect(compareKeys(wordsOf(start, 0x00), words)).toBeLessThanOrEqual(0);

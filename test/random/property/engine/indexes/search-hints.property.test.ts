@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
 import { LeafStorage, LEAF_SIZE, LEAF_BITS } from '../../../../../src/engine/indexes/tree/leaf-storage.js';
@@ -18,7 +18,7 @@ function compare(a: Prefix, b: Prefix): number {
   return a[0] - b[0] || a[1] - b[1] || a[2] - b[2];
 }
 
-it('search hints have the order of the prefixes, also for prefixes that are not in the leaf', () => {
+it('search hints have the order of the prefixes, also for prefixes that are not in the leaf', async () => {
   const prefixes = fc.oneof(
     fc.array(prefix, { minLength: 1, maxLength: 128 }),
     // All prefixes have one of two first numbers.
@@ -26,7 +26,7 @@ it('search hints have the order of the prefixes, also for prefixes that are not 
       .tuple(fc.array(number, { minLength: 1, maxLength: 2 }), fc.array(prefix, { minLength: 1, maxLength: 128 }))
       .map(([firsts, all]) => all.map(([a, b, c]): Prefix => [firsts[a % firsts.length]!, b, c])),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(prefixes, fc.array(prefix), (entries, others) => {
       const leaves = new LeafStorage(1);
       const sorted = entries.toSorted(compare);

@@ -2,7 +2,7 @@
  * Inserts and deletes rows with any kind of number, and compares sum and average of a group with an exact calculation
  * in bigints, which is rounded once.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
@@ -49,8 +49,8 @@ function sumOf(numbers: readonly number[]): number {
   return numberOf(numbers.reduce((all, n) => all + unitsOf(n), 0n));
 }
 
-it('sum and average are exact for the current rows, whatever rows were removed', () => {
-  fc.assert(
+it('sum and average are exact for the current rows, whatever rows were removed', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 1, maxLength: 40 }), (steps) => {
       const store = createStore({ tables: { rows }, projections: [sums] });
       for (const [id, one] of steps.entries()) {

@@ -2,7 +2,7 @@
  * Compares filtered scans with Array.filter, and the counts of `explain` with unfiltered scans: for random rows and
  * ranges, in all states of the store.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
@@ -41,9 +41,9 @@ function filtered(rows: readonly Item[], test: (row: Item) => boolean, limit: nu
   return accepted;
 }
 
-it('a filtered scan equals Array.filter, and explain counts the entries of a scan', () => {
+it('a filtered scan equals Array.filter, and explain counts the entries of a scan', async () => {
   const all = fc.array(fc.tuple(fc.array(item, { maxLength: 150, size: 'max' }), range, filter), { maxLength: 8 });
-  fc.assert(
+  await fc.assert(
     fc.property(all, fc.nat(60), (steps, filterRows) => {
       const store = createStore({ tables: { items }, strict: { filterRows } });
       for (const [rows, query, test] of steps) {

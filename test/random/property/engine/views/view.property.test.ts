@@ -3,7 +3,7 @@
  * past state are read completely and compared with copies of the rows at their offsets. Scans of open views continue by
  * one row after each transaction; scans in a transaction continue while it writes.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
@@ -62,10 +62,10 @@ function expectRows(db: Db, model: Model): void {
   for (const row of expected) expect(db.items.get(row.id)).toEqual(row);
 }
 
-it('open views and past states never change', () => {
+it('open views and past states never change', async () => {
   const steps = fc.array(step, { minLength: 1, maxLength: 60, size: 'max' });
   const keep = fc.constantFrom('all' as const, { batches: 0 }, { batches: 3 }, { batches: 20 });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, keep, (all, retention) => {
       const store = createStore({ tables, keep: retention });
       const states: Model[] = [new Map()];

@@ -1,6 +1,6 @@
 import { Buffer } from 'node:buffer';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { bytesToPath, pathToBytes } from '../../../../../examples/git-time-machine/git-path.js';
@@ -34,8 +34,8 @@ const piece = fc.oneof(
 const bytes = fc.array(piece, { maxLength: 8 }).map((pieces) => Buffer.concat(pieces));
 
 describe('bytesToPath', () => {
-  it('returns a well-formed string, which pathToBytes converts back to the same bytes', () => {
-    fc.assert(
+  it('returns a well-formed string, which pathToBytes converts back to the same bytes', async () => {
+    await fc.assert(
       fc.property(bytes, (original) => {
         const path = bytesToPath(original);
         expect(path.isWellFormed()).toBe(true);
@@ -45,8 +45,8 @@ describe('bytesToPath', () => {
     );
   });
 
-  it('decodes UTF-8, except for characters of the private-use range', () => {
-    fc.assert(
+  it('decodes UTF-8, except for characters of the private-use range', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: codePoint }), (text) => {
         fc.pre(!/[\uf780-\uf7ff]/.test(text));
         expect(bytesToPath(Buffer.from(text))).toBe(text);
@@ -67,8 +67,8 @@ describe('bytesToPath', () => {
     expect(pathToBytes(path).toString('latin1')).toBe(binary);
   });
 
-  it('returns the same folder and name if both are converted separately', () => {
-    fc.assert(
+  it('returns the same folder and name if both are converted separately', async () => {
+    await fc.assert(
       fc.property(bytes, bytes, (folder, name) => {
         const whole = Buffer.concat([folder, Buffer.from('/'), name]);
         expect(bytesToPath(whole)).toBe(`${bytesToPath(folder)}/${bytesToPath(name)}`);

@@ -3,7 +3,7 @@
  * reads or writes a key, a range, an index, a unique key or an event stream. The results of all statements, and the
  * times of the calls, are checked for linearizability against a model that is a plain object.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { describe, expect, it, vi } from 'vitest';
 
@@ -169,7 +169,7 @@ async function pause(count: number): Promise<void> {
 /** @param endOnFailure true to look for no smaller case if one fails */
 async function checkLinearizability(isDurable: boolean, numRuns: number, endOnFailure = false): Promise<void> {
   await fc.assert(
-    fc.asyncProperty(fc.array(transaction, { minLength: 2, maxLength: 7, size: 'max' }), async (transactions) => {
+    fc.property(fc.array(transaction, { minLength: 2, maxLength: 7, size: 'max' }), async (transactions) => {
       // A store in memory returns its results synchronously, but they can be awaited, too.
       const store = isDurable
         ? await openStore({ tables, events, log: new MemoryMedium().plan() })

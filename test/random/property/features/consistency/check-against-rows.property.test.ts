@@ -4,7 +4,7 @@
  *
  * Invariants: the check accepts the entries without a fault, and no others.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
 import type { Row } from '../../../../../src/codecs/definitions/index-definition.js';
@@ -64,8 +64,8 @@ function entriesOf(versions: readonly (Row | undefined)[], slot: number): readon
   return entries;
 }
 
-it('finds every entry that is missing, unexpected or different', () => {
-  fc.assert(
+it('finds every entry that is missing, unexpected or different', async () => {
+  await fc.assert(
     fc.property(rows, fc.nat(), fc.constantFrom('lost', 'extra', 'key', 'added', 'slot'), (all, at, fault) => {
       const versionsOf = (slot: number) => all[slot]!.map((version, i) => [i + 1, version] as const);
       const check = (entries: readonly Entry[]) =>

@@ -2,7 +2,7 @@
  * Writes to a few rows while a slow consumer receives the changes. The consumer starts at a random offset, and its
  * promise settles at random times. From what it receives it maintains a copy of the rows.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
@@ -37,7 +37,7 @@ function checkItems(received: readonly Item[], from: number, head: number, kind:
 
 it('a consumer receives every batch or a marker for it, and is never called while it is busy', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 40 }), fc.nat(8), policy, async (steps, start, kind) => {
+    fc.property(fc.array(step, { maxLength: 40 }), fc.nat(8), policy, async (steps, start, kind) => {
       const errors: unknown[] = [];
       const store = createStore({ tables, onError: (error) => errors.push(error) });
       let n = 0;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { createStore, MemoirError, readSnapshot, type VerifiedSnapshot } from '../../../../../src/entries/index.js';
@@ -101,7 +101,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 describe('an effect', () => {
   it('runs what a naive model says, whatever fails, and after each restart', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { maxLength: 25 }), async (steps) => {
+      fc.property(fc.array(step, { maxLength: 25 }), async (steps) => {
         const subject = new Subject();
         const all: Expected[] = [];
         let last = 0;

@@ -5,7 +5,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
@@ -137,7 +137,7 @@ function compare(store: Pick<Store, 'batch' | 'asOf' | 'head'>, model: Model): v
 it('the history after erasures is that of a naive model, and no file has an erased value', async () => {
   const scenario = fc.tuple(fc.constantFrom(avro, json), fc.array(action, { minLength: 5, maxLength: 30 }));
   await fc.assert(
-    fc.asyncProperty(scenario, async ([codec, actions]) => {
+    fc.property(scenario, async ([codec, actions]) => {
       using folder = new OwnedFolder();
       const dir = folder.path;
       const model = new Model();

@@ -2,7 +2,7 @@
  * Random rows under definitions that change from one release to the next, from which random values are erased. An
  * erasure may be refused, but must not leave a value or a log that reads differently from the store.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
@@ -58,7 +58,7 @@ it('erasing data of older schemas leaves no erased value in files, and the same 
   const actions = fc.array(action, { minLength: 3, maxLength: 10 });
   const scenario = fc.tuple(fc.constantFrom(avro, json), fc.tuple(actions, actions, actions));
   await fc.assert(
-    fc.asyncProperty(scenario, async ([codec, [first, ...later]]) => {
+    fc.property(scenario, async ([codec, [first, ...later]]) => {
       using folder = new OwnedFolder();
       const dir = folder.path;
       let release = 0;

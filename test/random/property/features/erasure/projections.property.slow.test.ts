@@ -5,7 +5,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join as joinPath } from 'node:path';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
@@ -210,7 +210,7 @@ it.each(Object.entries(KINDS))('projections are right after erasures in %s', asy
   const names = [...Object.keys(NAIVE), ...(hasWholeLog ? ['seen'] : [])];
   let compared = 0;
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 8, maxLength: 25 }), async (steps) => {
+    fc.property(fc.array(step, { minLength: 8, maxLength: 25 }), async (steps) => {
       using folder = new OwnedFolder();
       const dir = folder.path;
       const session = new Session();

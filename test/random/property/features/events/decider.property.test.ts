@@ -3,7 +3,7 @@
  * decider; some start from a saved state, or expect a position that may be wrong. A transaction may run two commands,
  * and is rolled back if either fails.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
@@ -50,8 +50,8 @@ const EMPTY: Model = { state: 0, position: 0 };
 const isExpected = (error: unknown): boolean =>
   error instanceof MemoirError ? error.code === 'Conflict' : (error as Error).message === 'not enough';
 
-it('deciders have the states and positions of a simple model', () => {
-  fc.assert(
+it('deciders have the states and positions of a simple model', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.array(command, { minLength: 1, maxLength: 2 }), { maxLength: 30 }), (transactions) => {
       const store = createStore({ tables, events });
       let models = new Map<string, Model>();

@@ -3,7 +3,7 @@
  * fail. The log is compacted and reopened, snapshots are saved, and streams are read in every kind of range: through
  * the store, and in a transaction that has emitted events, while earlier batches are still being written to the log.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
@@ -159,16 +159,12 @@ class Model {
 
 it('event streams equal a plain list of all events', async () => {
   await fc.assert(
-    fc.asyncProperty(
-      fc.array(step, { maxLength: 30, size: 'max' }),
-      fc.constantFrom(3, 8, Infinity),
-      async (all, keep) => {
-        const model = new Model(keep);
-        await model.open();
-        for (const one of all) await model.run(one);
-        await model.end();
-      },
-    ),
+    fc.property(fc.array(step, { maxLength: 30, size: 'max' }), fc.constantFrom(3, 8, Infinity), async (all, keep) => {
+      const model = new Model(keep);
+      await model.open();
+      for (const one of all) await model.run(one);
+      await model.end();
+    }),
     { numRuns: runs(150) },
   );
 });

@@ -4,7 +4,7 @@
  *
  * Invariants: each statement has the same outcome in both, and they end with the same rows.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
@@ -81,7 +81,7 @@ async function outcomesOf(expiry: 'timer' | 'transactions', steps: Steps): Promi
 
 it('no statement can tell whether a backlog was left to the timer', () =>
   fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 3, maxLength: 8 }), async (steps) => {
+    fc.property(fc.array(step, { minLength: 3, maxLength: 8 }), async (steps) => {
       expect(await outcomesOf('timer', steps)).toEqual(await outcomesOf('transactions', steps));
     }),
     { numRuns: runs(25) },

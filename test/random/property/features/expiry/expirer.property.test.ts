@@ -6,7 +6,7 @@
  * Invariants: a body finds exactly the rows of the model, which has none that has expired; the replica has the same
  * state; the structures of the store agree.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
@@ -47,8 +47,8 @@ function free(model: Model, key: string): void {
 const sorted = <A>(rows: Iterable<A>): A[] =>
   [...rows].sort((a, b) => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1));
 
-it('no transaction finds a row that has expired, and every other one is there', () => {
-  fc.assert(
+it('no transaction finds a row that has expired, and every other one is there', async () => {
+  await fc.assert(
     fc.property(fc.constantFrom('timer' as const, 'transactions' as const), fc.array(step), (expiry, steps) => {
       let now = 0;
       const tables = { locks, holders };

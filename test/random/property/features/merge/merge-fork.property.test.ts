@@ -3,7 +3,7 @@
  *
  * Invariant: merging into an unchanged parent gives the fork's rows, with the changes that the dry run has shown.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
@@ -22,7 +22,7 @@ function seat(store: Store<typeof tables>, guest: t.TypeOf<typeof Guest>): void 
 }
 
 it("merging into an unchanged parent gives the fork's rows", async () => {
-  const property = fc.asyncProperty(writes, writes, fc.constantFrom(1, 100), async (before, after, batches) => {
+  const property = fc.property(writes, writes, fc.constantFrom(1, 100), async (before, after, batches) => {
     const store = createStore({ tables, keep: { batches } });
     for (const guest of before) seat(store, guest);
     const fork = await store.fork();

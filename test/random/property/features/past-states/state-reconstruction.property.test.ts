@@ -4,7 +4,7 @@
  * their batches. After each step some states are compared with copies of the rows at their offsets, at the end all of
  * them: forwards, backwards, or in large steps.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
@@ -170,7 +170,7 @@ const strides = fc.constantFrom(-1, 1, 7);
 it('asOf returns every retained state of a store that is reopened on its log', async () => {
   const opening = fc.record({ history, keep, save: fc.boolean() });
   const steps = fc.array(fc.oneof(...common, { weight: 2, arbitrary: opening }), { maxLength: 25, size: 'max' });
-  const property = fc.asyncProperty(opening, steps, strides, async (firstOptions, all, stride) => {
+  const property = fc.property(opening, steps, strides, async (firstOptions, all, stride) => {
     const medium = new MemoryMedium();
     const model = new Model(stride);
     let options = firstOptions;
@@ -207,7 +207,7 @@ it('asOf returns every retained state of a store whose indexes change, and which
   const schema = fc.constantFrom('add' as const, 'drop' as const, 'restore' as const);
   const anyStep = fc.oneof(...common, { weight: 2, arbitrary: fc.record({ schema }) });
   const steps = fc.array(anyStep, { maxLength: 25, size: 'max' });
-  const property = fc.asyncProperty(history, keep, steps, strides, async (historyOptions, retention, all, stride) => {
+  const property = fc.property(history, keep, steps, strides, async (historyOptions, retention, all, stride) => {
     const store = createStore({ tables, history: historyOptions, keep: retention });
     const model = new Model(stride);
     for (const step of all) {

@@ -7,7 +7,7 @@
  * Invariants: every step has the rows that the list has at its offset, in both directions; a search finds the first
  * state of the list for which its condition holds.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
@@ -35,7 +35,7 @@ describe('the states of a history', () => {
     const history = fc.tuple(fc.integer({ min: 0, max: 12 }), fc.integer({ min: 1, max: 9 }));
     const writes = fc.array(fc.array(write, { minLength: 1, maxLength: 3 }), { minLength: 1, maxLength: 40 });
     await fc.assert(
-      fc.asyncProperty(history, writes, fc.nat(), fc.nat(), async ([batches, checkpointEvery], bodies, a, b) => {
+      fc.property(history, writes, fc.nat(), fc.nat(), async ([batches, checkpointEvery], bodies, a, b) => {
         const store = open(batches, checkpointEvery);
         const states: (readonly Row[])[] = [[]];
         const rows = new Map<string, Row>();

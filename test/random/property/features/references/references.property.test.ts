@@ -5,7 +5,7 @@
  * Invariants: the same statements and transactions are refused as in the model; the rows are the same; the replica,
  * whose tables have no references, has the same state hash; the size of all rows is what its limit counts.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
@@ -138,8 +138,8 @@ function modelled(before: Model, given: Statement): Model | undefined {
   return after;
 }
 
-it('references hold as in a naive model, and a replica without them has the same state', () => {
-  fc.assert(
+it('references hold as in a naive model, and a replica without them has the same state', async () => {
+  await fc.assert(
     fc.property(
       fc.record({ customer: rule, agent: rule, follows: rule }),
       fc.array(fc.array(statement, { minLength: 1, maxLength: 6 }), { maxLength: 12 }),

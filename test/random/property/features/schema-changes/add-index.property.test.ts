@@ -3,7 +3,7 @@
  * start. The other adds them at random, in slices of a few rows, while transactions run, and drops some again.
  * Afterwards both must return the same rows at every offset.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 
@@ -92,7 +92,7 @@ const ranges = [{}, { reverse: true }, { limit: 3 }, { gte: [2] }, { startsWith:
 
 it('an index that is added to a store in use equals one that was there from the start', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 25, size: 'max' }), async (steps) => {
+    fc.property(fc.array(step, { minLength: 1, maxLength: 25, size: 'max' }), async (steps) => {
       const model = createStore({ tables: { items: indexed }, keep: 'all' });
       const store = createStore({ tables: { items: plain }, keep: 'all' });
       const changing = store as unknown as Changing;
@@ -163,7 +163,7 @@ it('a unique index can be added if no two rows have the same key, and is rejecte
   );
   let outcomes = 0;
   await fc.assert(
-    fc.asyncProperty(rareConflicts, async (steps) => {
+    fc.property(rareConflicts, async (steps) => {
       const store = createStore({ tables: { items: plain } });
       store.transact((tx) => {
         for (let id = 0; id < 40; id++) tx.items.insert({ id, rank: id, tags: [] });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it, vi } from 'vitest';
 
@@ -90,7 +90,7 @@ function outcomeOf(rows: readonly Row[]): unknown {
   return { indexes, areFrozen, size: state.rowSize.committed, hash: loaded!.rows!.digest() };
 }
 
-it.each(Object.entries(FLAWS))('loads rows with %s as the plain loader does', (_, addFlaw) => {
+it.each(Object.entries(FLAWS))('loads rows with %s as the plain loader does', async (_, addFlaw) => {
   const property = fc.property(rowLists, fc.nat(), fc.nat(), (given, at, other) => {
     const rows = [...given];
     addFlaw(rows, at % rows.length, rows[other % rows.length]!);
@@ -102,7 +102,7 @@ it.each(Object.entries(FLAWS))('loads rows with %s as the plain loader does', (_
       plain.mockRestore();
     }
   });
-  fc.assert(property, { numRuns: runs(100) });
+  await fc.assert(property, { numRuns: runs(100) });
 });
 
 it('is used wherever code can be generated, but not for an index that computes its keys', () => {

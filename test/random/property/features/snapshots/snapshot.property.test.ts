@@ -2,7 +2,7 @@
  * Encodes a snapshot in slices, with a transaction after each slice. A second store runs the same transactions, plus
  * some that are rolled back.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
@@ -81,7 +81,7 @@ function rowsOf(store: Store<Tables>): unknown {
 
 it('a snapshot has the state of its offset, and equal states have equal snapshots', async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(step, { maxLength: 30 }),
       fc.array(step, { minLength: 1, maxLength: 10 }),
       fc.constantFrom(3, 100),

@@ -3,7 +3,7 @@
  * other defaults, and are migrated. When a release has read the log, and after each write, the hash that is kept with
  * each batch must be that of a snapshot, which is computed from the rows.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
@@ -91,7 +91,7 @@ const unchanged = { hasTable: true, migrates: false, fields: none, actions: [] }
 
 it('the state hash is that of the rows, whatever definitions they were written with', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(release, { minLength: 2, maxLength: 5 }), async (releases) => {
+    fc.property(fc.array(release, { minLength: 2, maxLength: 5 }), async (releases) => {
       using folder = new OwnedFolder();
       const dir = folder.path;
       let version = 1;

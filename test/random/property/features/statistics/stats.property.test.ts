@@ -2,7 +2,7 @@
  * Runs random transactions, some of which are rolled back, and compares stats with the number of rows, index entries
  * and changes found by reading everything.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
@@ -26,9 +26,9 @@ const step = fc.record({
   abort: fc.boolean(),
 });
 
-it('stats equal the counts of a full traversal', () => {
+it('stats equal the counts of a full traversal', async () => {
   const keep = fc.constantFrom('all' as const, { batches: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), keep, (steps, retention) => {
       const store = createStore({ tables: { items }, keep: retention });
       for (const { rows, isDelete, abort } of steps) {

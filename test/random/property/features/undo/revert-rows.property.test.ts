@@ -8,7 +8,7 @@
  * restores them and nothing else; a projection equals one that is computed from the rows; a refusal names each row that
  * has changed since.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
@@ -91,9 +91,9 @@ function undone(states: readonly State[], offset: number): State | { code: strin
 }
 
 describe('undo', () => {
-  it('restores the rows of a batch, or is refused, as a model of all states does', () => {
+  it('restores the rows of a batch, or is refused, as a model of all states does', async () => {
     let succeeded = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(action, { minLength: 5, maxLength: 30 }), (actions) => {
         const store = open();
         const states: State[] = [new Map()];

@@ -3,7 +3,7 @@
  *
  * Invariant: what a conflict has kept is in the final row, and a row with an open conflict is not changed.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
@@ -26,7 +26,7 @@ function partOf(row: Readonly<Record<string, number>> | undefined, { kind, field
 it.each([
   ['its side', () => 'ours' as const],
   ['a row', ourRow],
-])('undoing a range keeps the current values if a conflict is resolved to "ours" by %s', (_, resolve) => {
+])('undoing a range keeps the current values if a conflict is resolved to "ours" by %s', async (_, resolve) => {
   const property = fc.property(histories, (history) => {
     fc.pre(history.some(([actor]) => actor === 'ada'));
     const store = createStore({ tables });
@@ -41,5 +41,5 @@ it.each([
     expect(open.conflicts).toEqual(resolved);
     expect(resolved.length > 0 ? open.changes : []).toEqual([]);
   });
-  fc.assert(property, { numRuns: runs(1000) });
+  await fc.assert(property, { numRuns: runs(1000) });
 });

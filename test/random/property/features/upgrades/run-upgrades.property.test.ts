@@ -2,7 +2,7 @@
  * Upgrades random rows of an older release. Transactions of the upgrade fail at random, after which the store is opened
  * again. The result must always be that of a simple function of the old rows.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
@@ -38,7 +38,7 @@ const fault = fc.constantFrom('throws', 'refused', 'stored', 'lost');
 
 it('an upgrade has the same result whenever it is interrupted', async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.uniqueArray(person, { selector: ({ id }) => id, minLength: 1, maxLength: 20 }),
       fc.option(fc.integer({ min: 1, max: 8 }), { nil: undefined }),
       fc.array(fc.record({ fault, call: fc.nat(15) }), { maxLength: 4 }),

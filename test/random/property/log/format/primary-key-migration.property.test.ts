@@ -3,7 +3,7 @@
  * changes the primary key. If two rows have the same new key, in any state, the log must be rejected; otherwise every
  * state must have the migrated rows.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
@@ -43,7 +43,7 @@ function write(rows: { put(row: Old): unknown; delete(id: string): unknown }, ba
 
 it('a log opens with the migrated rows, unless two rows of a state have the same new key', async () => {
   let opened = 0;
-  const property = fc.asyncProperty(batches, fc.constantFrom(...migrations), async (history, migrate) => {
+  const property = fc.property(batches, fc.constantFrom(...migrations), async (history, migrate) => {
     const medium = new MemoryMedium();
     const older = await openStore({ tables: { rows: table(Old, { primaryKey: 'id' }) }, log: medium.plan() });
     for (const batch of history) {
@@ -86,43 +86,38 @@ it('a log opens with the migrated rows, unless two rows of a state have the same
 it('each state before the snapshot from which a log is opened is migrated, or throws SchemaIncompatible', async () => {
   let rejected = 0;
   let opened = 0;
-  const property = fc.asyncProperty(
-    batches,
-    fc.nat(7),
-    fc.constantFrom(...migrations),
-    async (history, saveAt, migrate) => {
-      const medium = new MemoryMedium();
-      const older = await openStore({ tables: { rows: table(Old, { primaryKey: 'id' }) }, log: medium.plan() });
-      for (const [i, batch] of history.entries()) {
-        await older.transact((tx) => write(tx.rows, batch));
-        if (i === saveAt) await older.saveSnapshot();
-      }
-      const migrated = Array.from({ length: older.head + 1 }, (_, offset) =>
-        [...older.asOf(offset).rows.scan()].map(migrate),
-      );
-      const [saved = 0] = medium.snapshots.keys();
-      await older.close();
-      if (migrated.slice(saved).some(hasEqualKeys)) return;
+  const property = fc.property(batches, fc.nat(7), fc.constantFrom(...migrations), async (history, saveAt, migrate) => {
+    const medium = new MemoryMedium();
+    const older = await openStore({ tables: { rows: table(Old, { primaryKey: 'id' }) }, log: medium.plan() });
+    for (const [i, batch] of history.entries()) {
+      await older.transact((tx) => write(tx.rows, batch));
+      if (i === saveAt) await older.saveSnapshot();
+    }
+    const migrated = Array.from({ length: older.head + 1 }, (_, offset) =>
+      [...older.asOf(offset).rows.scan()].map(migrate),
+    );
+    const [saved = 0] = medium.snapshots.keys();
+    await older.close();
+    if (migrated.slice(saved).some(hasEqualKeys)) return;
 
-      const newer = { tables: { rows: table(New, { primaryKey: ['a', 'b'] }) }, migrate: { rows: { 2: migrate } } };
-      const opening = openStore({ ...newer, log: medium.plan() });
-      // A batch that writes two rows with the same new key is rejected when it is read, even before the snapshot.
-      if (migrated.some(hasEqualKeys) && (await errorCode(opening)) === 'SchemaIncompatible') return;
-      await using store = await opening;
-      for (const [offset, rows] of [...migrated.entries()].toReversed()) {
-        const actual = scanned(() => store.asOf(offset));
-        if (actual === 'SchemaIncompatible') {
-          expect(migrated.some(hasEqualKeys)).toBe(true);
-          rejected++;
-          continue;
-        }
-        expect(hasEqualKeys(rows)).toBe(false);
-        expect(actual).toStrictEqual(rows.toSorted((x, y) => (keyOf(x) < keyOf(y) ? -1 : 1)));
-        opened++;
+    const newer = { tables: { rows: table(New, { primaryKey: ['a', 'b'] }) }, migrate: { rows: { 2: migrate } } };
+    const opening = openStore({ ...newer, log: medium.plan() });
+    // A batch that writes two rows with the same new key is rejected when it is read, even before the snapshot.
+    if (migrated.some(hasEqualKeys) && (await errorCode(opening)) === 'SchemaIncompatible') return;
+    await using store = await opening;
+    for (const [offset, rows] of [...migrated.entries()].toReversed()) {
+      const actual = scanned(() => store.asOf(offset));
+      if (actual === 'SchemaIncompatible') {
+        expect(migrated.some(hasEqualKeys)).toBe(true);
+        rejected++;
+        continue;
       }
-      store.check();
-    },
-  );
+      expect(hasEqualKeys(rows)).toBe(false);
+      expect(actual).toStrictEqual(rows.toSorted((x, y) => (keyOf(x) < keyOf(y) ? -1 : 1)));
+      opened++;
+    }
+    store.check();
+  });
   const equalKeys: Write[][] = [
     [{ put: { id: 'cd', name: 'k' } }],
     [{ put: { id: 'ce', name: 'k' } }],

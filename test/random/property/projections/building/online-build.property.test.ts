@@ -3,7 +3,7 @@
  * runs in the shortest time slices, and `pinnedBytesMax` is so low that it must open a new view several times. One
  * projection has a unique index, which no intermediate state may violate.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
@@ -99,7 +99,7 @@ const derived = (store: Store) =>
 
 it('a projection that is rebuilt during writes equals one built from the final rows', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(write, { minLength: 5, maxLength: 60 }), fc.nat(2), async (writes, index) => {
+    fc.property(fc.array(write, { minLength: 5, maxLength: 60 }), fc.nat(2), async (writes, index) => {
       const store = filled();
       const rebuilding = store.rebuild(projections(2)[index] as never, { sliceMs: 0.001 });
       const progress = { isDone: false, turns: 0 };

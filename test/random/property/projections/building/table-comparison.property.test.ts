@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
@@ -32,9 +32,9 @@ function newTable() {
   return { engine, state, write, values: () => IDS.map((id) => state.rowByKey([id])?.['n']) };
 }
 
-it('writes exactly the rows that differ, in order, although both tables change after they were compared', () => {
+it('writes exactly the rows that differ, in order, although both tables change after they were compared', async () => {
   const ofBoth = fc.tuple(writes, writes);
-  fc.assert(
+  await fc.assert(
     fc.property(ofBoth, fc.array(writes), ofBoth, (before, meanwhile, afterwards) => {
       const [stored, rebuilt] = [newTable(), newTable()];
       stored.write(before[0]);

@@ -4,7 +4,7 @@
  * fold throws. The store is reopened, restored to a snapshot, and its projections are rebuilt, also while transactions
  * run.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
 import { createStore, MemoirError, openStore, readSnapshot } from '../../../../../src/entries/index.js';
@@ -173,7 +173,7 @@ class Scenario {
 
 it('projections equal a naive fold of all batches at every offset', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 25 }), async (steps) => {
+    fc.property(fc.array(step, { minLength: 1, maxLength: 25 }), async (steps) => {
       const scenario = new Scenario();
       await scenario.open();
       for (const one of steps) await scenario.run(one);

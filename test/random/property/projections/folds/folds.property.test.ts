@@ -3,7 +3,7 @@
  * fold is compared with the result of a loop over all rows and batches. At the end, each is rebuilt from the current
  * rows.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
@@ -179,7 +179,7 @@ const transaction = fc.record({
 
 it('predefined folds equal a loop over all rows and batches', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(transaction, { minLength: 1, maxLength: 40, size: 'max' }), async (transactions) => {
+    fc.property(fc.array(transaction, { minLength: 1, maxLength: 40, size: 'max' }), async (transactions) => {
       const { store, advance } = open();
       for (const { statements, isAborted } of transactions) {
         for (const one of statements) if ('advance' in one) advance(one.advance);

@@ -6,7 +6,7 @@
  * The repaired log must have the entries that a simple rule predicts, in a new lineage, and accept new ones. Every file
  * that existed must still exist with the same bytes, either in place or set aside.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
 import { bodiesAfter, collect, schemaOf } from '../../../../support/logs/byte-log-contract.js';
@@ -114,7 +114,7 @@ it(
   { timeout: 120_000 },
   async () => {
     await fc.assert(
-      fc.asyncProperty(damage, async (options) => {
+      fc.property(damage, async (options) => {
         const written = await damagedLog(options);
         const { host, all, lineage, intact } = written;
         let { disk } = written;

@@ -4,10 +4,9 @@
  * and replayed. It is closed and resumed from a checkpoint, while the store is restored, compacted, and rebuilds the
  * projection that it follows.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
-import { toHex } from '../../../../../src/codecs/bytes/hex.js';
 import { tableLabel, StateHash } from '../../../../../src/codecs/values/state-hash.js';
 import {
   createStore,
@@ -328,7 +327,7 @@ function hashOf(name: string, tables: Expected, missing: readonly Missing[]): st
   sum.add('sequence', [`memoir.projection.${name}`, 1]);
   for (const offset of new Set(missing.map((one) => one.offset)))
     sum.add('sequence', [`memoir.parked.${offset}`, offset]);
-  return toHex(sum.digest());
+  return sum.digest().toHex();
 }
 
 /** Parked changes are replayed while a checkpoint is encoded. */
@@ -348,7 +347,7 @@ const replayDuringCheckpoint: [Settings, Step[]] = [
 
 it('a following projection equals a naive fold of the log at every offset', async () => {
   await fc.assert(
-    fc.asyncProperty(settings, fc.array(step, { minLength: 1, maxLength: 50, size: 'max' }), async (options, steps) => {
+    fc.property(settings, fc.array(step, { minLength: 1, maxLength: 50, size: 'max' }), async (options, steps) => {
       const scenario = new Scenario(options);
       await scenario.run('start');
       for (const one of steps) await scenario.run(one);

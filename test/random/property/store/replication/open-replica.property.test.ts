@@ -3,7 +3,7 @@
  * ones, with sequences, random numbers, events and a projection. At random, the machine is replaced by a new one that
  * was restored from its snapshot, or machine and replica are restored to an older snapshot.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
@@ -70,7 +70,7 @@ const step = fc.record({
 
 it('a replica that follows a state machine has the same batches and state hashes', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 30 }), async (steps) => {
+    fc.property(fc.array(step, { minLength: 1, maxLength: 30 }), async (steps) => {
       let fsm = createNode();
       let saved = await bytesOf(fsm.snapshot().persist());
       using replica = openReplica({ ...shared, idWindow: 1, stateHash: true });

@@ -2,7 +2,7 @@
  * Reads a table as the page does, filtered and sorted, in answers that end at any time, and compares the rows with
  * those of plain array methods.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
@@ -25,7 +25,7 @@ const input = fc.record({
   rest: fc.integer({ min: 1, max: 40 }),
   limit: fc.integer({ min: 1, max: 900 }),
   reverse: fc.boolean(),
-  stops: fc.infiniteStream(fc.boolean()),
+  stops: fc.iterator(fc.boolean(), { minLength: Infinity }),
 });
 
 /** A search that may be interrupted wherever it asks. */
@@ -36,7 +36,7 @@ const byKey = (sign: number, keyOf: (row: Row) => number | string) => (a: Row, b
 
 it('rows that are found in parts are those of a single search', async () => {
   await fc.assert(
-    fc.asyncProperty(input, async ({ rest, limit, reverse, stops }) => {
+    fc.property(input, async ({ rest, limit, reverse, stops }) => {
       const condition = ({ id }: Row) => Number(id) % rest === 0;
       const found = await readAt(store as unknown as Source, store.head, async (moment) => {
         const rows: Row[] = [];
@@ -58,7 +58,7 @@ it('rows that are found in parts are those of a single search', async () => {
 
 it('rows that are sorted in parts, and merged by their positions, are in order', async () => {
   await fc.assert(
-    fc.asyncProperty(input, async ({ rest, limit, reverse, stops }) => {
+    fc.property(input, async ({ rest, limit, reverse, stops }) => {
       const condition = ({ id }: Row) => Number(id) % rest === 0;
       const sign = reverse ? -1 : 1;
       const pageAfter = async (moment: Moment, beyond: string | undefined) => {

@@ -1,6 +1,6 @@
 // docs/design/the-past.md#merging-a-replay: a merge after a replay gives the rows of a store that has run the fixed
 // handlers all along, or is refused.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
@@ -75,7 +75,7 @@ async function processes(isShared: boolean) {
 
 it('a replay lists the fields where a command that was originally a no-op overwrites a correction', async () => {
   let seen = 0;
-  const property = fc.asyncProperty(life, calls(30), async ({ handlers, fix }, sent) => {
+  const property = fc.property(life, calls(30), async ({ handlers, fix }, sent) => {
     // Two commands set the same value, and only the first one is fixed.
     const set = { ...fix.statement, action: 'set' } as const;
     const releaseWith = (n: number) => releaseOf([[{ ...set, n }], [set, ...handlers[1]!], handlers[2]!]);
@@ -108,7 +108,7 @@ it('a replay lists the fields where a command that was originally a no-op overwr
 
 it('a merge gives the rows of a store with the fixed handlers, or is refused', async () => {
   const seen = { corrected: 0, caughtUp: 0, refused: 0 };
-  const property = fc.asyncProperty(life, async ({ handlers, fix, before, between, during, ...how }) => {
+  const property = fc.property(life, async ({ handlers, fix, before, between, during, ...how }) => {
     const fixed = releaseOf(handlers.with(0, handlers[0]!.toSpliced(fix.at, 1, fix.statement)));
     const stores = (await processes(how.isShared)) as ReturnType<typeof createStore<typeof tables>>[];
     const store = stores[0]!;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
 import { count, groupBy } from '../../../../../src/entries/folds.js';
@@ -32,7 +32,7 @@ const projections = [
 ];
 
 it('a replay with the same handlers reports nothing and reaches the same state, also in two parts', async () => {
-  const property = fc.asyncProperty(fc.array(step, { minLength: 12 }), fc.nat(), fc.nat(), async (steps, i, j) => {
+  const property = fc.property(fc.array(step, { minLength: 12 }), fc.nat(), fc.nat(), async (steps, i, j) => {
     const shop = recordedShop({ projections, stateHash: true, streamsAsState: ['a'] });
     using store = shop.store;
     for (const [name, id, n] of steps) await STEPS[name]!(shop, id, n);

@@ -2,7 +2,7 @@
  * Compares the checker with a search of all orders, for short random histories of a register with several clients. Some
  * operations have no response.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { linearizable, type Operation } from '../../../../../src/entries/testing.js';
@@ -66,9 +66,9 @@ const valid: fc.Arbitrary<RegisterOperation[]> = fc
   });
 
 describe('the linearizability checker', () => {
-  it('agrees with a search of all orders', () => {
+  it('agrees with a search of all orders', async () => {
     const verdicts = { yes: 0, no: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(random, { maxLength: 6 }), (history) => {
         const violation = linearizable(history, register);
         verdicts[violation === undefined ? 'yes' : 'no']++;
@@ -82,8 +82,8 @@ describe('the linearizability checker', () => {
     expect(Math.min(verdicts.yes, verdicts.no)).toBeGreaterThan(10);
   });
 
-  it('accepts valid histories', () => {
-    fc.assert(
+  it('accepts valid histories', async () => {
+    await fc.assert(
       fc.property(valid, (history) => {
         expect(linearizable(history, register)).toBeUndefined();
       }),

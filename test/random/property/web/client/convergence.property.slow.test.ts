@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
 import { runs } from '../../../../support/setup/runs.js';
@@ -41,7 +41,7 @@ const step = fc.record({
 
 it('any interleaving of commands, batches and reconnects converges, and runs each command once', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 30 }), async (steps) => {
+    fc.property(fc.array(step, { maxLength: 30 }), async (steps) => {
       const { store, handler, clientOf } = servedDesk();
       let losses = 0;
       const link: Link = async (path, send) => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
@@ -116,7 +116,7 @@ const situation = fc.record({
 it('a loaded optimistic result equals the true result after the local commands, or a prefix of it', async () => {
   const seen = { changed: 0, short: 0, loading: 0 };
   await fc.assert(
-    fc.asyncProperty(situation, async ({ ranks, rows, marked, synced, calls }) => {
+    fc.property(situation, async ({ ranks, rows, marked, synced, calls }) => {
       const store = createStore({ tables: { ...tables, ...sessionTables() } });
       store.transact((tx) => {
         ranks.forEach((one, id) => tx.lists.insert({ id, rank: one }));

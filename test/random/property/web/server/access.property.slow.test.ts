@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { createStore, type Store, type Table, type TableWriter } from 'memoir';
 import { queryOn, type Query } from 'memoir/query';
 import { describe, expect, it } from 'vitest';
@@ -64,7 +64,7 @@ function scene(seed: number) {
 
 describe('access rules', () => {
   it('give the same answers for two stores that differ only in hidden rows and fields', async () => {
-    const property = fc.asyncProperty(seeds, async (seed) => {
+    const property = fc.property(seeds, async (seed) => {
       const { random, schema, keyOf, storeWith, served, drawQueries, perTable } = scene(seed);
       const hidden = perTable(() => pick(random, ['x', 'x', 'n', 'p']));
       const fieldOf = (name: string) => schema[name]!.fields.find((field) => field.name === hidden[name]);
@@ -115,7 +115,7 @@ describe('access rules', () => {
 
   it('give a synced client the results of the visible rows alone, across writes and reconnects', async () => {
     const jobsDone = watchJobs();
-    const property = fc.asyncProperty(seeds, async (seed) => {
+    const property = fc.property(seeds, async (seed) => {
       const { random, schema, builder, storeWith, served, drawRule, drawQueries, perTable } = scene(seed);
       const access = perTable((name) => ({ read: drawRule(name) }));
       const store = storeWith();
@@ -171,7 +171,7 @@ describe('access to the past', () => {
     // The speed of the clock decides where work pauses, and whether rules read histories or scan batches.
     let stepMs = 0;
     useSteppingClock(() => stepMs);
-    const property = fc.asyncProperty(seeds, async (seed) => {
+    const property = fc.property(seeds, async (seed) => {
       stepMs = [0, 0.002, 0.1, 0.9][seed % 4]!;
       using past = new PastScene(seed);
       for (let round = 0; round < 2; round++) {
@@ -184,7 +184,7 @@ describe('access to the past', () => {
   });
 
   it('reveals no hidden past rows when rows are deleted, or when their keys are reused', async () => {
-    const property = fc.asyncProperty(seeds, async (seed) => {
+    const property = fc.property(seeds, async (seed) => {
       using past = new PastScene(seed);
       for (let i = 0; i < 20; i++) past.write();
       const { head } = past.store;

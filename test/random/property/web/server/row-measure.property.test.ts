@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
 import { copyPlain } from '../../../../../src/codecs/values/plain-data.js';
@@ -19,21 +19,21 @@ function isData(value: unknown): boolean {
 const values = fc.oneof(plain, fc.string({ unit: 'binary-ascii' })).filter(isData);
 const hashOf = (row: Record<string, unknown>) => measureRow(row, []).hash;
 
-it('counts at least the bytes of the JSON, and at most twice as many', () => {
+it('counts at least the bytes of the JSON, and at most twice as many', async () => {
   const property = fc.property(values, values, (a, b) => {
     const { length } = new TextEncoder().encode(JSON.stringify(toWire({ a, b })));
     const { bytes } = measureRow({ a, hidden: b, b }, ['hidden']);
     expect(bytes).toBeGreaterThanOrEqual(length);
     expect(bytes).toBeLessThanOrEqual(2 * length);
   });
-  fc.assert(property, { numRuns: runs(2000) });
+  await fc.assert(property, { numRuns: runs(2000) });
 });
 
-it('has a hash that depends neither on the order of fields nor on those that are omitted', () => {
+it('has a hash that depends neither on the order of fields nor on those that are omitted', async () => {
   const property = fc.property(values, values, (a, b) => {
     expect(measureRow({ b, hidden: a, a }, ['hidden']).hash).toBe(hashOf({ a, b }));
   });
-  fc.assert(property, { numRuns: runs(500) });
+  await fc.assert(property, { numRuns: runs(500) });
 });
 
 it('has other hashes for rows that differ in a name, a type, or the place of a value', () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { createStore, type Store, type Table } from 'memoir';
 import { queryOn, type Query } from 'memoir/query';
 import { expect, it } from 'vitest';
@@ -130,7 +130,7 @@ it('clients see consistent states of their visible rows, however sync work and w
   const whenIdle = watchJobs();
   let stepMs = (): number => 0;
   useSteppingClock(() => stepMs());
-  const property = fc.asyncProperty(fc.noShrink(fc.noBias(fc.nat())), async (seed) => {
+  const property = fc.property(fc.noShrink(fc.noBias(fc.nat())), async (seed) => {
     const world = scene(seed);
     const { random, store, write, pool } = world;
     const pace = pick(random, [0.01, 0.2, 1, 4]);

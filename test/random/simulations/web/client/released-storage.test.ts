@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { getOrInsert } from '../../../../../src/platform/collections/maps.js';
 import {
   openTab,
   startServer,
@@ -60,7 +59,8 @@ async function setUp(commit: string, seed = 2) {
     const indexedDB = {
       databases: () => Promise.resolve([saved.database]),
       open: (name: string, version: number) =>
-        getOrInsert(databases, name, () => new Database(loop))
+        databases
+          .getOrInsertComputed(name, () => new Database(loop))
           .factoryFor(page.realm)
           .open(name, version),
     };

@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest';
 
-import { getOrInsert } from '../../../../../src/platform/collections/maps.js';
 import { collectWarnings } from '../../../../support/assertions/warnings.js';
 import { BlockMedium } from '../../../../support/logs/memory-block-store.js';
 import { MAILER, processesOn, register, testLeasedConsumers } from '../../../../support/sharing/leased-consumers.js';
@@ -8,7 +7,8 @@ import { readNamed } from '../../../../support/stores/named-reader.js';
 import { subscribe } from '../../../../support/stores/subscribers.js';
 
 const media = new Map<string, BlockMedium>();
-const connect = (name: string) => Promise.resolve(getOrInsert(media, name, () => new BlockMedium()).openErasable());
+const connect = (name: string) =>
+  Promise.resolve(media.getOrInsertComputed(name, () => new BlockMedium()).openErasable());
 
 /** Processes whose block store lacks some optional methods. */
 const processes = (lacking: object = {}) =>

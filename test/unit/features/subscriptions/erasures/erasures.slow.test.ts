@@ -17,7 +17,6 @@ import { sharedLog } from '../../../../../src/entries/log-shared.js';
 import type { AnyBatch, AnyChange } from '../../../../../src/log/batch.js';
 import { Emitter } from '../../../../../src/features/subscriptions/delivery/emitter.js';
 import { NetChanges } from '../../../../../src/log/streams/net-changes.js';
-import { deferred } from '../../../../../src/platform/async/promises.js';
 import { SETUP, internalsOf } from '../../../../../src/store/internals.js';
 import { testFolder } from '../../../../support/folders/temporary-folders.js';
 import { BlockMedium } from '../../../../support/logs/memory-block-store.js';
@@ -132,7 +131,7 @@ describe.each(LOGS)('an erasure in a subscription on %s', (_, createLog) => {
     const plain = subscribe(store, { name: 'plain', tables: ['users'], from });
     for (const reader of [copy, plain]) await reader.gets(`${from}: insert u3`);
     // The emitters pause, as they do at the end of a time slice.
-    const { promise, resolve } = deferred();
+    const { promise, resolve } = Promise.withResolvers<void>();
     const obstacle = vi.spyOn(Emitter.prototype, 'obstacle').mockReturnValue(promise);
     onTestFinished(() => obstacle.mockRestore());
     await put('u1', 'secret 1');

@@ -3,7 +3,6 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import type { ConsensusHealth } from '../../../../../src/entries/fsm.js';
 import { testCluster, v1 } from '../../../../support/state-machines/nodes.js';
 import { FileLog } from '../../../../../src/storage/file/file-log-writer.js';
-import { deferred } from '../../../../../src/platform/async/promises.js';
 
 async function start({ hasLeader = true } = {}) {
   const { cluster, open, errors } = testCluster();
@@ -66,7 +65,7 @@ it('a leader reports itself stale and steps down while a write to its folder han
       Object.assign(await cluster.member('n1').start(listener), { health: () => Promise.resolve({}) }),
   });
   await (await open('n2')).waitForRelease();
-  const disk = deferred();
+  const disk = Promise.withResolvers<void>();
   const append = vi.spyOn(FileLog.prototype, 'append');
   append.mockImplementation(async function (this: FileLog, ...args) {
     await disk.promise;

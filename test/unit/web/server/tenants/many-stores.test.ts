@@ -5,7 +5,6 @@ import { commandOn } from '../../../../../src/entries/commands.js';
 import { MemoirError, table, type Tables } from '../../../../../src/entries/index.js';
 import { queryOn } from '../../../../../src/entries/query.js';
 import { fileLogs, openStores } from '../../../../../src/entries/stores.js';
-import { deferred } from '../../../../../src/platform/async/promises.js';
 import { Tokens } from '../../../../../src/web/server/sync/tokens.js';
 import { HOSTING, type Hosting } from '../../../../../src/tenants/hosting.js';
 import { testFolder } from '../../../../support/folders/temporary-folders.js';
@@ -58,7 +57,7 @@ it('runs a command only in the store that storeOf chooses', async () => {
 });
 
 it('runs a command while it drains, also if storeOf is pending and the store is not open', async () => {
-  const lookup = deferred();
+  const lookup = Promise.withResolvers<void>();
   const { a, handler, stores } = await setUp({ storeOf: () => lookup.promise.then(() => 'a') });
   const running = handler.run('add', 'late', { user: { id: 'ada', team: 'a' } });
   handler.drain();

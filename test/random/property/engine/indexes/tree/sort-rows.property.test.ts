@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
 import type { Row } from '../../../../../../src/codecs/definitions/index-definition.js';
@@ -35,7 +35,7 @@ function sorted(rows: readonly Row[], fields: readonly string[]): Int32Array | u
   }
 }
 
-it.each(Object.entries(VALUES))('sorts %s as a stable sort by comparison does', (_, valueOf) => {
+it.each(Object.entries(VALUES))('sorts %s as a stable sort by comparison does', async (_, valueOf) => {
   const property = fc.property(fc.nat(), fc.constantFrom(['a'], ['a', 'b'], ['b', 'a']), (seed, fields) => {
     const random = new TestRandom(seed);
     const rows = Array.from({ length: ROWS }, (): Row => ({ a: valueOf(random), b: random.below(3) }));
@@ -43,7 +43,7 @@ it.each(Object.entries(VALUES))('sorts %s as a stable sort by comparison does', 
     const expected = [...rows.keys()].sort((a, b) => compareKeys(keys[a]!, keys[b]!));
     expect(sorted(rows, fields)?.join()).toBe(expected.join());
   });
-  fc.assert(property, { numRuns: runs(20), endOnFailure: true });
+  await fc.assert(property, { numRuns: runs(20), endOnFailure: true });
 });
 
 it('gives up on many values that differ only after the bytes that prefixes reach', () => {
