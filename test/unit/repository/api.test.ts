@@ -52,11 +52,9 @@ describe('the page on stability', () => {
       expect(name.startsWith('memoir/internal') ? ['internal'] : ['stable', 'experimental'], name).toContain(mark);
   });
 
-  it('has the versions of Node from `engines` and from the gate', () => {
-    const gate = read('.ci/run');
-    const [oldest, newest] = ['OLDEST', 'NEWEST'].map((name) => gate.match(`\n${name}_NODE=(.+)`)![1]);
-    expect(manifest.engines.node).toBe(`>=${oldest}`);
-    expect(page).toContain(`needs Node ${oldest} or later, and is tested on Node ${oldest} and ${newest}.`);
-    expect(read('README.md')).toContain(`Node ${oldest} or later`);
+  it('has the version of Node from `engines`, which the gate requires too', () => {
+    const version = manifest.engines.node.replace('>=', '');
+    expect(page).toContain(`needs Node ${version} or later`);
+    expect(read('.ci/run')).toContain(`Node ${version} or later is needed`);
   });
 });

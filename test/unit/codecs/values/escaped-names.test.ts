@@ -2,6 +2,7 @@ import * as t from 'io-ts';
 import { afterEach, expect, it, vi } from 'vitest';
 
 import { avro } from '../../../../src/entries/avro.js';
+import { commandOn } from '../../../../src/entries/commands.js';
 import { createStore as createCoreStore } from '../../../../src/entries/core.js';
 import { createFsm } from '../../../../src/entries/fsm.js';
 import { createStore, json, openStore, table, valueCoder } from '../../../../src/entries/index.js';
@@ -28,11 +29,12 @@ it.each([json, avro])('the codec $name keeps names with escapes, in plain data a
 
 it('opens no store on a runtime whose JSON.parse returns wrong names', async () => {
   const tables = { notes: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
+  const commands = { add: commandOn(tables)(t.string, (tx, id) => void tx.notes.insert({ id })) };
   const { parse } = JSON;
   vi.spyOn(JSON, 'parse').mockImplementation((text) => parse(text.replaceAll('"\\n":', '"\\\\":')));
   const refusal = expect.objectContaining({ code: 'RuntimeUnsupported' });
   expect(() => createCoreStore({ tables })).toThrow(refusal);
   expect(() => createStore({ tables })).toThrow(refusal);
-  expect(() => createFsm({ tables, commands: {} })).toThrow(refusal);
+  expect(() => createFsm({ tables, commands })).toThrow(refusal);
   await expect(openStore({ tables, log: new MemoryMedium().open() })).rejects.toEqual(refusal);
 });
