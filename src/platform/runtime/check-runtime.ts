@@ -9,8 +9,11 @@ import { MemoirError } from '../errors.js';
  * @throws `RuntimeUnsupported`
  */
 export function checkRuntime(): void {
-  const [, second] = JSON.parse(String.raw`[{"memoir":0,"\\":0},{"memoir":0,"\n":0}]`) as [object, object];
-  if ('\n' in second) return;
+  // The bug needs two calls. Both objects stay alive, so that no garbage collection hides it.
+  const parsed = [String.raw`{"memoir":0,"\\":0}`, String.raw`{"memoir":0,"\n":0}`].map(
+    (text) => JSON.parse(text) as object,
+  );
+  if ('\n' in parsed[1]!) return;
   throw new MemoirError(
     'RuntimeUnsupported',
     'JSON.parse of this runtime can return wrong property names, which would damage rows: ' +

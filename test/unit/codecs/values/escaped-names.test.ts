@@ -36,5 +36,5 @@ it('opens no store on a runtime whose JSON.parse returns wrong names', async () 
   expect(() => createCoreStore({ tables })).toThrow(refusal);
   expect(() => createStore({ tables })).toThrow(refusal);
   expect(() => createFsm({ tables, commands })).toThrow(refusal);
-  await expect(openStore({ tables, log: new MemoryMedium().open() })).rejects.toEqual(refusal);
+  await expect(openStore({ tables, log: new MemoryMedium().plan() })).rejects.toEqual(refusal);
 });
