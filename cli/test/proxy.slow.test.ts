@@ -1,6 +1,6 @@
 // The supervisor's proxy, in this process. Its release only names the port of a server that sends prepared bytes.
 import { once } from 'node:events';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { join } from 'node:path';
 
@@ -135,8 +135,6 @@ class Messages {
 
 beforeAll(async () => {
   await once(server.listen(0, '127.0.0.1'), 'listening');
-  mkdirSync(join(dir, 'node_modules/tsx'), { recursive: true });
-  writeFileSync(join(dir, 'node_modules/tsx/index.js'), '');
   const listening = JSON.stringify({ kind: 'listening', port: portOf(server), lineage: 'a' });
   writeFileSync(join(dir, 'main.cjs'), `process.on('message', () => {}).send(${listening});`);
   const folder = new DeployFolder(dir);

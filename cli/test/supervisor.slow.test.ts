@@ -73,9 +73,9 @@ it('obeys the plan and deploys when the output of the supervisor and of the comm
 
 it('gives the server and the plan its memory flags and variables, and can cancel the plan', async () => {
   createRelease('new', 'pause-plan');
-  await supervisor.prints('server: --max-old-space-size=900 --import tsx key');
+  await supervisor.prints('server: --max-old-space-size=900 key');
   const planning = run('new', `${DEPLOY_WITH_PLAN} --require-safe --require-equal-projections`);
-  await planning.prints('plan: --max-old-space-size=900 --import tsx key --check-projections --require-safe');
+  await planning.prints('plan: --max-old-space-size=900 key --check-projections --require-safe');
   await planning.prints('--require-equal-projections\nno overlap');
   planning.child.kill('SIGINT');
   await expectEnd(planning, 1, 'The plan was cancelled');

@@ -37,7 +37,7 @@ it("restarts a server that hangs with the starter's script, but not one that is 
   write('old/block-takeOver');
   expect((await get('/block')).status).toBe(503);
   await supervisor.prints(`Process ${pid} hangs`);
-  await supervisor.prints('server: --import tsx undefined\nblocked');
+  await supervisor.prints('server: undefined\nblocked');
   const waiting = health();
   await sleep(1.5 * MINUTE_MS);
   remove('old/block-takeOver');

@@ -31,7 +31,7 @@ export async function checkPlan(
   if (requireSafe) flags.push('--require-safe');
   if (requireEqualProjections) flags.push('--require-equal-projections');
   report(`Checking the schema against ${dataDir}`);
-  const plan = spawn(process.execPath, [...nodeFlags(), ...command, ...flags], {
+  const plan = spawn(process.execPath, [...nodeFlags(release), ...command, ...flags], {
     cwd: release,
     env: { ...process.env, DATA_DIR: dataDir, [NO_OVERLAP_VARIABLE]: '1' },
     stdio: ['ignore', 'pipe', 'pipe'],

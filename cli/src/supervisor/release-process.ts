@@ -1,6 +1,9 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { setMaxListeners } from 'node:events';
+import { realpathSync } from 'node:fs';
 import { Agent, type ClientRequest, type IncomingMessage, type RequestOptions } from 'node:http';
+import { findPackageJSON } from 'node:module';
+import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 
@@ -25,9 +28,24 @@ export interface ServerSettings {
 /** V8 also accepts underscores in its flags. */
 const MEMORY_FLAG = /^--[\w-]*(space|heap|stack)[-_]size[\w-]*=/;
 
-/** The flags for a process that loads a release's data. Others of this process, such as `--inspect`, would conflict. */
-export function nodeFlags(): readonly string[] {
-  return [...process.execArgv.filter((flag) => MEMORY_FLAG.test(flag)), '--import', 'tsx'];
+/** The flags for a process that runs in a release's folder, and loads its code and data. */
+export function nodeFlags(release: string): readonly string[] {
+  // Other flags of this process, such as `--inspect`, would conflict.
+  const memoryFlags = process.execArgv.filter((flag) => MEMORY_FLAG.test(flag));
+  return canImportTsx(release) ? [...memoryFlags, '--import', 'tsx'] : memoryFlags;
+}
+
+/**
+ * Whether `--import tsx` works in the release's folder. Its package.json cannot tell: a release may rely on the tsx of
+ * a workspace or of another package, or list one that `npm ci --omit=dev` has left out. A release that does not need
+ * tsx also runs with it. `require.resolve` would search NODE_PATH too, which pnpm sets and `--import` ignores.
+ */
+function canImportTsx(release: string): boolean {
+  try {
+    return findPackageJSON('tsx', join(realpathSync(release), 'package.json')) !== undefined;
+  } catch {
+    return false; // tsx is missing, or the folder is, which the start of the process reports
+  }
 }
 
 /** A child process that runs the server of a release, on a port of the loopback interface. */
@@ -58,7 +76,7 @@ export class ReleaseProcess {
   /** @param report gets the errors and the progress of the process until it listens */
   constructor(release: string, { main, dataDir }: ServerSettings, restarts: number, report: Report) {
     this.release = release;
-    const child = spawn(process.execPath, [...nodeFlags(), main, '--supervised'], {
+    const child = spawn(process.execPath, [...nodeFlags(release), main, '--supervised'], {
       cwd: release,
       env: { ...process.env, DATA_DIR: dataDir, HOST: '127.0.0.1', PORT: '0', [RESTARTS_VARIABLE]: String(restarts) },
       stdio: ['ignore', 'inherit', 'pipe', 'ipc'],

@@ -17,7 +17,7 @@ const { scripts } = serverStarter('server');
 export const SUPERVISE = scripts['supervise']!;
 export const DEPLOY_WITH_PLAN = scripts['deploy']!;
 
-/** Compiled once, because tsx would take most of each process's time. */
+/** Bundled, because Node cannot run the sources of memoir that it imports. */
 const fakeServer = buildSync({
   entryPoints: [join(import.meta.dirname, 'fake-server.ts')],
   bundle: true,
@@ -28,8 +28,6 @@ const fakeServer = buildSync({
 
 const PROJECT = {
   'package.json': '{ "type": "module" }',
-  'node_modules/tsx/package.json': '{ "exports": "./index.js" }',
-  'node_modules/tsx/index.js': '',
   'node_modules/memoir/package.json': '{ "type": "module", "bin": { "memoir": "plan.js" } }',
   // This plan fails without the file `safe`. Like memoir's command line, it exits with 0 if its output is closed.
   'node_modules/memoir/plan.js': `
