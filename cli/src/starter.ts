@@ -23,7 +23,7 @@ const SHARED_FILES = new Set([
 
 /** The packages that every starter needs in addition to memoir. */
 const STARTER_PACKAGES = {
-  dependencies: ['@aws-sdk/client-s3', 'tsx', 'zod'],
+  dependencies: ['@aws-sdk/client-s3', 'zod'],
   devDependencies: ['@types/node', 'typescript', 'vitest'],
 } as const;
 
@@ -47,7 +47,7 @@ export function serverStarter(folder: string): Starter {
     files: readTemplates(TEMPLATES, folder).filter(({ path }) => !path.startsWith(CLUSTER + sep)),
     packages: STARTER_PACKAGES,
     scripts: {
-      dev: `tsx watch ${folder}/main.ts --dev`,
+      dev: `node --watch ${folder}/main.ts --dev`,
       ...scriptsOf(folder, ['seed', 'reset', 'plan', 'resume', 'parked']),
       // npm passes SIGTERM only to its shell, and dash does not pass it on. These two never run on Windows.
       supervise: `exec memoir supervise --folder ${folder} --restart-hung`,
@@ -70,7 +70,7 @@ export function clusterStarter(folder: string, hasPrebuiltRaftd: boolean): Start
     files: [...shared, ...own].map(({ path, text }) => ({ path, text: text.replace('__stage__', stage) })),
     packages: STARTER_PACKAGES,
     scripts: {
-      dev: `memoir-raftd build --unless-prebuilt && node --import tsx ${folder}/scripts/dev.ts`,
+      dev: `memoir-raftd build --unless-prebuilt && node ${folder}/scripts/dev.ts`,
       ...scriptsOf(folder, ['freeze', 'certificates', 'parked']),
     },
     nextSteps: ['npm install', 'npm run test', 'npm run dev'],
@@ -80,10 +80,10 @@ export function clusterStarter(folder: string, hasPrebuiltRaftd: boolean): Start
 /** The scripts of every starter, and one for each of the named files in its folder `scripts`. */
 function scriptsOf(folder: string, names: readonly string[]): Starter['scripts'] {
   return {
-    start: `node --import tsx ${folder}/main.ts`,
+    start: `node ${folder}/main.ts`,
     test: `vitest run --root ${folder}`,
     typecheck: `tsc -p ${folder}`,
-    ...Object.fromEntries(names.map((name) => [name, `node --import tsx ${folder}/scripts/${name}.ts`])),
+    ...Object.fromEntries(names.map((name) => [name, `node ${folder}/scripts/${name}.ts`])),
   };
 }
 

@@ -11,9 +11,7 @@ RUN chmod -R a+rX package.json __folder__
 RUN install -d -o 1000 -g 1000 -m 700 /data
 USER 1000:1000
 ENV NODE_ENV=production
-# tsx keeps its cache in /tmp, and crashes if that is read-only.
-ENV TSX_DISABLE_CACHE=1
 EXPOSE 3000
 # With BACKUP_URL, the server also restores and backs up its data.
 # Without npm or a shell in between, the server receives SIGTERM.
-CMD ["node", "--import", "./__folder__/stop-early.mjs", "--import", "tsx", "__folder__/main.ts"]
+CMD ["node", "--import", "./__folder__/stop-early.mjs", "__folder__/main.ts"]

@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { queryOn } from 'memoir/query';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { openApp } from './app.js';
-import { developmentConfig } from './config.js';
-import { tables } from './schema.js';
+import { openApp } from './app.ts';
+import { developmentConfig } from './config.ts';
+import { tables } from './schema.ts';
 
 const ada = { id: 'ada' };
 const bob = { id: 'bob' };

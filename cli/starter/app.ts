@@ -2,11 +2,11 @@ import { MemoirError, openStore, type LogPlan, type StandbyOptions } from 'memoi
 import { fileLog } from 'memoir/log/file';
 import { serve } from 'memoir/server';
 
-import { commands } from './commands.js';
-import type { Config } from './config.js';
-import { effectCommands } from './effect-commands.js';
-import { tokenLogin } from './login.js';
-import * as schema from './schema.js';
+import { commands } from './commands.ts';
+import type { Config } from './config.ts';
+import { effectCommands } from './effect-commands.ts';
+import { tokenLogin } from './login.ts';
+import * as schema from './schema.ts';
 
 /** The outcomes of commands stay in memory, so that a retry runs only once. See "Capacity" in README.md. */
 export const outcomeOptions = {

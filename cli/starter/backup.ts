@@ -1,6 +1,6 @@
 import type { ClaimedLog, ClaimedLogOptions } from 'memoir/s3';
 
-import type { Config } from './config.js';
+import type { Config } from './config.ts';
 
 /** With BACKUP_URL, a log that waits for the previous server, restores an empty folder, and uploads every second. */
 export async function logWithBackup(

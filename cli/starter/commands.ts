@@ -1,8 +1,8 @@
 import { commandOn, Rejection } from 'memoir/commands';
 import * as z from 'zod';
 
-import type { User } from './login.js';
-import { events, tables } from './schema.js';
+import type { User } from './login.ts';
+import { events, tables } from './schema.ts';
 
 const command = commandOn(tables, events).forUser<User>();
 

@@ -1,7 +1,7 @@
 // Lets effects run commands. They are defined in schema.ts, and can start before app.ts has created the handler.
 import type { RunOptions } from 'memoir/server';
 
-import type { User } from './login.js';
+import type { User } from './login.ts';
 
 interface Handler {
   run(name: string, input: unknown, options: RunOptions<User>): Promise<unknown>;

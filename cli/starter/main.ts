@@ -2,11 +2,11 @@
 // Add routes in routes.ts, effects in schema.ts, and subscriptions in subscriptions.ts.
 import { runServer } from 'memoir/server/node';
 
-import { onError, openApp } from './app.js';
-import { logWithBackup } from './backup.js';
-import { deployedConfig, developmentConfig } from './config.js';
-import { createRoutes } from './routes.js';
-import { startSubscriptions } from './subscriptions.js';
+import { onError, openApp } from './app.ts';
+import { logWithBackup } from './backup.ts';
+import { deployedConfig, developmentConfig } from './config.ts';
+import { createRoutes } from './routes.ts';
+import { startSubscriptions } from './subscriptions.ts';
 
 process.umask(0o077); // only this user can read the data
 const config = process.argv.includes('--dev') ? developmentConfig() : deployedConfig();

@@ -1,6 +1,6 @@
 import type { ServerRoutes } from 'memoir/server/node';
 
-import type { App } from './app.js';
+import type { App } from './app.ts';
 
 /** Your own routes. They have no login, so check the caller. A deploy waits up to five seconds for a running one. */
 export function createRoutes(_app: App): ServerRoutes {

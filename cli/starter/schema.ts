@@ -24,7 +24,7 @@ export const events = {
 
 // Export your effects here, such as emails: see node_modules/memoir/docs/changes/effects.md. For example:
 //   import { effects as defineEffects } from 'memoir';
-//   import { effectCommands } from './effect-commands.js';
+//   import { effectCommands } from './effect-commands.ts';
 //   export const effects = [
 //     defineEffects({ name: 'review', events, on: {
 //       async TaskCompleted({ data }, { key }) {

@@ -1,4 +1,4 @@
-import type { App } from './app.js';
+import type { App } from './app.ts';
 
 /** Your subscriptions. They end when the store closes, and the next release gets what is not acknowledged. */
 export function startSubscriptions(_app: App): void {}

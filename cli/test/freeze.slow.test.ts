@@ -8,8 +8,7 @@ import { expect, it } from 'vitest';
 import { testFolder } from '../../test/support/folders/temporary-folders.js';
 import { memoir } from './support/memoir.js';
 
-const node = (...args: string[]) =>
-  execFileSync(process.execPath, ['--import', 'tsx', ...args], { encoding: 'utf8', stdio: 'pipe' });
+const node = (...args: string[]) => execFileSync(process.execPath, args, { encoding: 'utf8', stdio: 'pipe' });
 
 /** The cluster starter, with definitions that need no packages. */
 async function frozenProject(files: Readonly<Record<string, string>> = {}) {
@@ -28,7 +27,7 @@ async function frozenProject(files: Readonly<Record<string, string>> = {}) {
 
   writeFileSync(join(project, 'package.json'), '{"dependencies":{"memoir":"*"}}');
   await memoir('init', project, '--cluster');
-  write('definitions/schema.ts', "export { default as tables } from './tables/all.js';");
+  write('definitions/schema.ts', "export { default as tables } from './tables/all.ts';");
   write('definitions/tables/all.ts', "export default ['old'];");
   write('definitions/commands.ts', "export const commands = 'old';\n");
   for (const [name, text] of Object.entries(files)) write(`definitions/${name}`, text);
@@ -40,7 +39,7 @@ it('shares the schema until one of its files changes, and follows the release th
   const { write, freeze, load } = await frozenProject();
   const checksum: unknown = expect.stringMatching(/^[0-9a-f]{16}$/);
   const previous = { release: 1, tables: ['old'], commands: 'old', checksum };
-  write('definitions/commands.ts', "import all from './tables/all.js'; export const commands = all && 'new';");
+  write('definitions/commands.ts', "import all from './tables/all.ts'; export const commands = all && 'new';");
   expect(load).toThrow('changes that are in no release');
   freeze();
   expect(load()).toEqual({
@@ -72,7 +71,7 @@ it('shares a schema across several releases, and detects edits in the release th
 
 it('does not share a schema that imports from the commands', async () => {
   const { write, freeze, load } = await frozenProject({
-    'tables/all.ts': "import { MAX } from '../commands/limits.js'; export default [MAX];",
+    'tables/all.ts': "import { MAX } from '../commands/limits.ts'; export default [MAX];",
     'commands/limits.ts': 'export const MAX = 200;',
   });
   write('definitions/commands/limits.ts', 'export const MAX = 5;');
@@ -85,7 +84,7 @@ it('changes nothing if the release does not load', async () => {
   const state = () => [readdirSync(path('releases')), readFileSync(path('releases/manifest.json'), 'utf8')];
   const before = state();
   write('outside.ts', "export const commands = 'new';");
-  write('definitions/commands.ts', "export { commands } from '../outside.js';");
+  write('definitions/commands.ts', "export { commands } from '../outside.ts';");
   expect(freeze).toThrow('Nothing was frozen');
   expect(state()).toEqual(before);
 });

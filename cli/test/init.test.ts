@@ -1,12 +1,9 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
-import awsClient from '@aws-sdk/client-s3/package.json' with { type: 'json' };
 import { describe, expect, it } from 'vitest';
 
-import lock from '../../package-lock.json' with { type: 'json' };
 import { testFolder } from '../../test/support/folders/temporary-folders.js';
-import { awsPinsFor } from '../src/starter-aws-pins.js';
 import { nodeConfig } from '../starter/cluster/node-config.js';
 import { deployedConfig, developmentConfig } from '../starter/config.js';
 import { memoir } from './support/memoir.js';
@@ -54,25 +51,22 @@ describe('memoir init', () => {
     expect(read('.gitignore')).toBe(text);
   });
 
-  it.each([[[]], [['--cluster']]])('pins an AWS client that runs on Node 20, with the flags %j', async (flags) => {
+  it.each([[[]], [['--cluster']]])('requires Node 26.15, and adds no loader, with the flags %j', async (flags) => {
     const { dir, read } = projectWith(installed());
     await memoir('init', dir, ...flags);
-    expect(JSON.parse(read('package.json'))).toHaveProperty(['dependencies', awsClient.name], awsClient.version);
-    expect(JSON.parse(read('package.json'))).toMatchObject({ dependencies: awsPinsFor(process.versions.node) });
-    expect(awsClient.engines.node).toBe('>=20.0.0');
+    const manifest = JSON.parse(read('package.json')) as { engines: object; dependencies: object };
+    expect(manifest.engines).toEqual({ node: '>=26.15' });
+    expect(Object.keys(manifest.dependencies)).toEqual(['memoir', '@aws-sdk/client-s3', 'zod']);
+    for (const path of ['package.json', 'server/Dockerfile']) expect(read(path)).not.toMatch(/tsx/i);
   });
 
-  it("pins the tested versions of all of the client's AWS packages, but only for Node 20", () => {
-    const tested = Object.entries(lock.packages as Record<string, unknown>)
-      .map(([path, one]) => [path.replace('node_modules/', ''), (one as { version: string }).version] as const)
-      .filter(([name]) => /^@(aws|aws-sdk|smithy)\//.test(name) && name !== awsClient.name);
-    expect([awsPinsFor('20.19.0'), awsPinsFor('22.0.0')]).toEqual([Object.fromEntries(tested), {}]);
-  });
-
-  it('pins nothing for an AWS client that the project has already', async () => {
-    const { dir, read } = projectWith(installed({ dependencies: { ...dependencies, [awsClient.name]: '^3' } }));
+  it.each([
+    [{ node: '26.16.0' }, { node: '26.16.0' }],
+    [{ npm: '>=12' }, { npm: '>=12', node: '>=26.15' }],
+  ])("keeps the project's engines %j", async (engines, expected) => {
+    const { dir, read } = projectWith(installed({ engines }));
     await memoir('init', dir);
-    expect(read('package.json')).not.toContain('@smithy');
+    expect(JSON.parse(read('package.json'))).toHaveProperty('engines', expected);
   });
 
   it('keeps scripts, dependencies and formatting, and refers to its own scripts by their new names', async () => {

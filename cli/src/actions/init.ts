@@ -15,13 +15,12 @@ import { messageOf } from 'memoir';
 import memoirManifest from '../../../package.json' with { type: 'json' };
 import { EXIT, Failure } from '../failure.js';
 import type { Terminal } from '../output/terminal.js';
-import { awsPinsFor } from '../starter-aws-pins.js';
 import { adoptTarballs } from '../starter-tarball.js';
 import { clusterStarter, serverStarter, type Starter } from '../starter.js';
 
 const DEPENDENCY_SECTIONS = ['dependencies', 'devDependencies', 'optionalDependencies', 'peerDependencies'] as const;
 
-type Manifest = Partial<Record<(typeof DEPENDENCY_SECTIONS)[number] | 'scripts', Record<string, string>>>;
+type Manifest = Partial<Record<(typeof DEPENDENCY_SECTIONS)[number] | 'scripts' | 'engines', Record<string, string>>>;
 
 /**
  * The starter gets a folder of its own, with its own module type, tsconfig.json and .gitignore, so that it neither
@@ -47,6 +46,8 @@ export async function runInit(
   const starter = cluster ? clusterStarter(folder, hasPrebuiltRaftd) : serverStarter(folder);
   const renamed = addScripts(manifest, starter, folder);
   addPackages(manifest, starter);
+  // Package managers and hosting platforms read this field only at the project's root.
+  (manifest.engines ??= {})['node'] ??= memoirManifest.engines.node;
   accessSync(manifestPath, constants.W_OK);
   const tarballNotes = adoptTarballs(project, manifest.dependencies);
 
@@ -113,10 +114,6 @@ function addScripts(manifest: Manifest, starter: Starter, folder: string): Reado
 
 /** Adds the missing packages, in the versions that memoir is tested with. */
 function addPackages(manifest: Manifest, { packages }: Starter): void {
-  // A client that the project has already may need other versions of its dependencies.
-  if (!dependsOn(manifest, '@aws-sdk/client-s3'))
-    for (const [name, version] of Object.entries(awsPinsFor(process.versions.node)))
-      if (!dependsOn(manifest, name)) (manifest.dependencies ??= {})[name] = version;
   for (const section of ['dependencies', 'devDependencies'] as const)
     for (const name of packages[section])
       if (!dependsOn(manifest, name)) (manifest[section] ??= {})[name] = memoirManifest.devDependencies[name];

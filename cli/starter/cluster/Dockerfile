@@ -23,8 +23,6 @@ RUN chmod -R a+rX package.json __folder__
 RUN install -d -o 1000 -g 1000 -m 700 /data
 USER 1000:1000
 ENV NODE_ENV=production
-# tsx keeps its cache in /tmp, and crashes if that is read-only.
-ENV TSX_DISABLE_CACHE=1
 EXPOSE 3000 7400 9400
 # Without npm or a shell in between, the node receives SIGTERM.
-CMD ["node", "--import", "./__folder__/stop-early.mjs", "--import", "tsx", "__folder__/main.ts"]
+CMD ["node", "--import", "./__folder__/stop-early.mjs", "__folder__/main.ts"]

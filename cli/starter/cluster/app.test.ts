@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { localCluster } from 'memoir/testing';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { developmentConfig } from '../config.js';
-import { openApp } from './app.js';
-import { frozenReleases, loadDraft, loadFrozen, type Releases } from './releases.js';
+import { developmentConfig } from '../config.ts';
+import { openApp } from './app.ts';
+import { frozenReleases, loadDraft, loadFrozen, type Releases } from './releases.ts';
 
 /** Starts a cluster of three nodes, without Raft or a network. `node` and `handler` belong to the first one. */
 async function start(first: Releases) {

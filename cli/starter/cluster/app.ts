@@ -5,10 +5,10 @@ import { openNode, type Consensus, type ConsensusPlan } from 'memoir/fsm';
 import { fileLog } from 'memoir/log/file';
 import { serve } from 'memoir/server';
 
-import type { Config } from '../config.js';
-import { tokenLogin } from '../login.js';
-import type { Run } from './definitions/effects.js';
-import type { Releases } from './releases.js';
+import type { Config } from '../config.ts';
+import { tokenLogin } from '../login.ts';
+import type { Run } from './definitions/effects.ts';
+import type { Releases } from './releases.ts';
 
 /** The outcomes of commands stay in memory, so that a retry runs only once. See "Capacity" in README.md. */
 export const outcomeOptions = {

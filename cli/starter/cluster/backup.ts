@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 
-import { onError } from './app.js';
-import type { NodeConfig } from './node-config.js';
+import { onError } from './app.ts';
+import type { NodeConfig } from './node-config.ts';
 
 /** With BACKUP_URL, uploads the node's folder every second. A node never restores it: its peers send what it lacks. */
 export async function backUpNode({ mode, id, dir, environment }: NodeConfig) {

@@ -6,15 +6,15 @@ import { openControlSocket } from 'memoir/control';
 import { metrics } from 'memoir/metrics';
 import { nodeHandler } from 'memoir/server/node';
 
-import './ignore-closed-output.js';
+import './ignore-closed-output.ts';
 import '../stop-early.mjs';
-import { adminHandler } from './admin.js';
-import { openApp } from './app.js';
-import { backUpNode } from './backup.js';
-import { nodeConfig } from './node-config.js';
-import { raftOf, watchCertificates } from './raft.js';
-import { loadDraft, loadFrozen } from './releases.js';
-import { startSubscriptions } from './subscriptions.js';
+import { adminHandler } from './admin.ts';
+import { openApp } from './app.ts';
+import { backUpNode } from './backup.ts';
+import { nodeConfig } from './node-config.ts';
+import { raftOf, watchCertificates } from './raft.ts';
+import { loadDraft, loadFrozen } from './releases.ts';
+import { startSubscriptions } from './subscriptions.ts';
 
 process.umask(0o077); // only this user can read the data
 const isDevelopment = process.argv.includes('--dev');

@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 
-import { deployedConfig, developmentConfig, type Config } from '../config.js';
-import { checksumOf } from './files.js';
-import { DEFINITIONS } from './releases.js';
+import { deployedConfig, developmentConfig, type Config } from '../config.ts';
+import { checksumOf } from './files.ts';
+import { DEFINITIONS } from './releases.ts';
 
 export interface NodeConfig extends Config {
   readonly id: string;

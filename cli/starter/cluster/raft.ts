@@ -4,8 +4,8 @@ import { join } from 'node:path';
 
 import { hashicorpRaft, type RaftConsensus, type RaftTls } from 'memoir/raft';
 
-import { onError } from './app.js';
-import type { NodeConfig } from './node-config.js';
+import { onError } from './app.ts';
+import type { NodeConfig } from './node-config.ts';
 
 /**
  * The same options serve every start. A node with data resumes. An empty node joins the cluster if a member has one,

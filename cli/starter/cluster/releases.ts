@@ -3,11 +3,11 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import type * as Access from './definitions/access.js';
-import type * as Commands from './definitions/commands.js';
-import type * as Effects from './definitions/effects.js';
-import type * as Schema from './definitions/schema.js';
-import { checksumOf, importFile } from './files.js';
+import type * as Access from './definitions/access.ts';
+import type * as Commands from './definitions/commands.ts';
+import type * as Effects from './definitions/effects.ts';
+import type * as Schema from './definitions/schema.ts';
+import { checksumOf, importFile } from './files.ts';
 
 export const DEFINITIONS = join(import.meta.dirname, 'definitions');
 export const MANIFEST = join(import.meta.dirname, 'releases/manifest.json');

@@ -1,4 +1,4 @@
-import type { openApp } from './app.js';
+import type { openApp } from './app.ts';
 
 type App = Awaited<ReturnType<typeof openApp>>;
 
@@ -8,7 +8,7 @@ export function startSubscriptions(_node: App['node']): void {}
 // For example, a search index: see node_modules/memoir/docs/changes/subscriptions.md. Also add
 // `export const subscriptions = ['search'];` to definitions/schema.ts, so that only the leader delivers.
 //   import { handleMessages } from 'memoir';
-//   import { onError } from './app.js';
+//   import { onError } from './app.ts';
 //   export function startSubscriptions({ store }: App['node']): void {
 //     store
 //       .changes({ name: 'search', initial: true, tables: ['tasks'] })

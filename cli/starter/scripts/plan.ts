@@ -2,8 +2,8 @@ import { spawnSync } from 'node:child_process';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 
-import { developmentConfig } from '../config.js';
-import { hasData } from './development-store.js';
+import { developmentConfig } from '../config.ts';
+import { hasData } from './development-store.ts';
 
 const dir = process.env['DATA_DIR'] ?? developmentConfig().dir;
 if (process.env['DATA_DIR'] === undefined && !hasData(dir)) {
@@ -16,7 +16,7 @@ const manifest = require.resolve('memoir/package.json');
 const memoir = join(dirname(manifest), (require(manifest) as { bin: { memoir: string } }).bin.memoir);
 const schema = join(import.meta.dirname, '../schema.ts');
 console.error(`Checking the schema against ${dir}`);
-const args = ['--import', 'tsx', memoir, 'plan', dir, '--definitions', schema, ...process.argv.slice(2)];
+const args = [memoir, 'plan', dir, '--definitions', schema, ...process.argv.slice(2)];
 // The plan gets a pipe of its own. If this process's output is closed, it would exit early and without its verdict.
 const plan = spawnSync(process.execPath, args, { stdio: ['inherit', 'pipe', 'inherit'], maxBuffer: Infinity });
 if (plan.error) throw plan.error;

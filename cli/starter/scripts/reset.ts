@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 
-import { developmentConfig } from '../config.js';
-import { exitIfInUse } from './development-store.js';
+import { developmentConfig } from '../config.ts';
+import { exitIfInUse } from './development-store.ts';
 
 // No argument or variable changes this folder, and a deployed server refuses to use it.
 const { dir } = developmentConfig();

@@ -1,6 +1,6 @@
-import { openApp } from '../app.js';
-import { developmentConfig } from '../config.js';
-import { exitIfInUse } from './development-store.js';
+import { openApp } from '../app.ts';
+import { developmentConfig } from '../config.ts';
+import { exitIfInUse } from './development-store.ts';
 
 const tasks = [
   { id: 't1', owner: 'ada', title: 'Try memoir', done: false },

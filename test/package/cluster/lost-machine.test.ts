@@ -220,7 +220,7 @@ it('shows that a restore has paused its effects and stopped its subscription, an
   expect([await server.status('/health'), await server.status('/health/effects')]).toEqual([200, 503]);
   expect(server.output()).toContain('Continued from the data folder');
   expect(await server.status('/health/subscriptions')).toBe(503);
-  const args = ['--import', 'tsx', 'server/scripts/resume.ts', 'restore'];
+  const args = ['server/scripts/resume.ts', 'restore'];
   // Asynchronously, so that `fetch` notices if the server closes an idle connection meanwhile.
   const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: project, env: { DATA_DIR: data } });
   expect([stdout, await server.status('/health/effects')]).toEqual(['Resumed emails.\n', 200]);

@@ -1,10 +1,10 @@
-// One supervised deploy, for the default gate. deploys.test.ts has the other cases.
+// Basic supervised deploys, for the default gate. deploys.test.ts has the other cases.
 import { expect, it, onTestFinished } from 'vitest';
 
 import { testFolder } from '../../support/folders/temporary-folders.js';
 import { PATIENCE } from './deploys/clients.js';
 import { Machine } from './deploys/machine.js';
-import { doubledPoints, optionalField, projections } from './deploys/releases.js';
+import { doubledPoints, needingTsx, optionalField, projections } from './deploys/releases.js';
 
 it('deploys a release with a new field and a changed projection under load, and fails no request', async () => {
   const machine = await Machine.create(testFolder());
@@ -27,4 +27,13 @@ it('deploys a release with a new field and a changed projection under load, and 
   expect(await clients.request('/points')).toEqual({ name: 'points', sum: 2 * clients.completed.length });
   supervisor.child.kill('SIGTERM');
   expect(await supervisor.ended).toMatchObject({ code: 0 });
+});
+
+it('plans and serves a release that needs tsx, and then one without tsx', async () => {
+  const machine = await Machine.create(testFolder());
+  onTestFinished(() => machine.stop());
+  machine.addRelease('first', [needingTsx]);
+  await machine.supervise('first').prints(' serves ');
+  await machine.expectDeployed('second', machine.deploy('second', [needingTsx, optionalField]));
+  await machine.expectDeployed('third', machine.deploy('third', [optionalField]));
 });

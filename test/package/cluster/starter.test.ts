@@ -66,6 +66,10 @@ it("runs the single server's Dockerfile", async () => {
   expectPrivate(container.volume);
 });
 
+it('installs no tsx', () => {
+  expect(readdirSync(join(project, 'node_modules'))).not.toContain('tsx');
+});
+
 it('locks no package outside the build context', () => {
   expect(readFileSync(join(project, 'package-lock.json'), 'utf8')).not.toContain('file:..');
 });

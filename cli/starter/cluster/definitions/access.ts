@@ -1,6 +1,6 @@
 import type { AccessRules } from 'memoir/server';
 
-import type { tables } from './schema.js';
+import type { tables } from './schema.ts';
 
 export interface User {
   readonly id: string;

@@ -1,8 +1,8 @@
 import { commandOn } from 'memoir/commands';
 import * as z from 'zod';
 
-import type { User } from './access.js';
-import { tables } from './schema.js';
+import type { User } from './access.ts';
+import { tables } from './schema.ts';
 
 const command = commandOn(tables).forUser<User>();
 

@@ -1,7 +1,7 @@
 import type { InputOf } from 'memoir/commands';
 
-import type { User } from './access.js';
-import type { commands } from './commands.js';
+import type { User } from './access.ts';
+import type { commands } from './commands.ts';
 
 /**
  * Runs a command as a user, whom its `allow` must accept. A repeated `id` runs only once within `retention.idMs`. An

@@ -4,8 +4,8 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { isDeepStrictEqual, parseArgs } from 'node:util';
 
-import { checksumOf, importFile, readFiles, type Files } from '../files.js';
-import { DEFINITIONS, folderOf, frozenReleases, load, MANIFEST, verified } from '../releases.js';
+import { checksumOf, importFile, readFiles, type Files } from '../files.ts';
+import { DEFINITIONS, folderOf, frozenReleases, load, MANIFEST, verified } from '../releases.ts';
 
 const releases = frozenReleases();
 const [newest] = releases;
@@ -63,7 +63,7 @@ function schemaOf(files: Files): Files {
 }
 
 function reexport(from: number, path: string, module: object): string {
-  const target = `${'../'.repeat(path.split('/').length)}${from}/${path.replace(/\.ts$/, '.js')}`;
+  const target = `${'../'.repeat(path.split('/').length)}${from}/${path}`;
   const clauses = 'default' in module ? ['*', '{ default }'] : ['*'];
   return clauses.map((clause) => `export ${clause} from '${target}';\n`).join('');
 }

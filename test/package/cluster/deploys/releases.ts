@@ -1,6 +1,16 @@
 // Releases of the starter, as folders that share one node_modules.
 import { execFileSync } from 'node:child_process';
-import { appendFileSync, cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  cpSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 
 import { inject } from 'vitest';
@@ -16,7 +26,7 @@ export type Change = (server: string) => void;
 /** Runs `memoir init` in a new project. */
 export function createStarter(project: string): void {
   cpSync(join(inject('installed'), 'node_modules/memoir'), join(project, 'node_modules/memoir'), { recursive: true });
-  for (const name of ['@aws-sdk', 'fp-ts', 'io-ts', 'rxjs', 'tsx', 'zod'])
+  for (const name of ['@aws-sdk', 'fp-ts', 'io-ts', 'rxjs', 'zod'])
     symlinkSync(join(root, 'node_modules', name), join(project, 'node_modules', name));
   mkdirSync(join(project, 'node_modules/.bin'));
   symlinkSync('../memoir/dist/cli/memoir.js', join(project, 'node_modules/.bin/memoir'));
@@ -150,6 +160,20 @@ export const failureAfterWrite = runBefore(
 
 /** Opens `/changes` to the users. */
 export const readablePast = replace('app.ts', 'tasks: { read:', 'tasks: { past: true, read:');
+
+/** Installs tsx in the release, and gives it an import and an enum that Node alone refuses. */
+export const needingTsx = all(
+  (server) => {
+    const modules = join(server, '../node_modules');
+    const shared = realpathSync(modules);
+    rmSync(modules);
+    mkdirSync(modules);
+    for (const name of readdirSync(shared)) symlinkSync(join(shared, name), join(modules, name));
+    symlinkSync(join(root, 'node_modules/tsx'), join(modules, 'tsx'));
+  },
+  replace('app.ts', './schema.ts', './schema.js'),
+  define('enum Size { Small }'),
+);
 
 export const optionalField = replace('schema.ts', 'done: z.boolean()', 'done: z.boolean(), tag: z.string().optional()');
 
