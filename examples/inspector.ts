@@ -1,5 +1,5 @@
 /**
- * A small shop with its inspector. `npx tsx examples/inspector.ts` prints the address of the page; orders keep coming
+ * A small shop with its inspector. `node examples/inspector.ts` prints the address of the page; orders keep coming
  * in, and can be undone there. `npm run images` takes the pictures in docs/operate/inspect.md of it.
  */
 import * as t from 'io-ts';

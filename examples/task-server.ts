@@ -6,7 +6,7 @@
  * - queries are functions of a view, and work on present and past states, as live queries, and inside a transaction
  * - history, audit and notifications need no code of their own, because they come from the log
  *
- * `npx tsx examples/task-server.ts` runs the demo at the end.
+ * `node examples/task-server.ts` runs the demo at the end.
  */
 import * as t from 'io-ts';
 import { createStore, date, type RowOf, type Store, table, type Transaction, type View } from 'memoir';
@@ -55,15 +55,18 @@ export function createTaskStore(clock?: () => number): TaskStore {
 /** Thrown for a move that the definition does not allow. The message lists the allowed ones. */
 export class IllegalMove extends Error {
   override readonly name = 'IllegalMove';
+  readonly id: string;
+  readonly from: string;
+  readonly to: string;
+  readonly legal: readonly string[];
 
-  constructor(
-    readonly id: string,
-    readonly from: string,
-    readonly to: string,
-    readonly legal: readonly string[],
-  ) {
+  constructor(id: string, from: string, to: string, legal: readonly string[]) {
     const moves = legal.length === 0 ? 'none, as the state is final' : legal.join(', ');
     super(`${id} cannot move from ${from} to ${to}; allowed: ${moves}`);
+    this.id = id;
+    this.from = from;
+    this.to = to;
+    this.legal = legal;
   }
 }
 

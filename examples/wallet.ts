@@ -1,6 +1,6 @@
 // The whole design in one file: io-ts events in a log, a decider that returns Either, an RxJS pipeline that maintains
 // indexed views, a snapshot, the past, a state machine, and a changed event. docs/start/tutorial.md explains each step.
-// Run it with `npx tsx examples/wallet.ts`. It keeps its log in the folder wallet-demo.
+// Run it with `node examples/wallet.ts`. It keeps its log in the folder wallet-demo.
 import { rmSync } from 'node:fs';
 
 import { either as E, function as F } from 'fp-ts';

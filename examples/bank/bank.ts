@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { createStore, decideOn, projection, table, type Fold, type Transaction } from 'memoir';
 
-import { account, events, type Account, type Command, type Happened } from './account.js';
+import { account, events, type Account, type Command, type Happened } from './account.ts';
 
 /** The current state of an account, for queries. */
 const Summary = t.readonly(t.strict({ id: t.string, owner: t.string, cents: t.Int, isOpen: t.boolean }));

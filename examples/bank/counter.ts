@@ -2,8 +2,8 @@ import * as t from 'io-ts';
 import { table } from 'memoir';
 import { commandOn } from 'memoir/commands';
 
-import { events } from './account.js';
-import { accounts, runCommand } from './bank.js';
+import { events } from './account.ts';
+import { accounts, runCommand } from './bank.ts';
 
 const Fee = t.readonly(t.strict({ no: t.Int, account: t.string, withdrawn: t.Int, cents: t.Int }));
 

@@ -1,16 +1,16 @@
 /**
  * An incident, from the alarm to the correction: a release has charged a fee of 10 % instead of 1 %.
  *
- * `npx tsx examples/bank/incident.ts` runs it.
+ * `node examples/bank/incident.ts` runs it.
  */
 import type { Int } from 'io-ts';
 import { createStore, recordedCommand, type ViewOf } from 'memoir';
 import { replay } from 'memoir/replay';
 import { serve, sessionTables } from 'memoir/server';
 
-import { events } from './account.js';
-import { accounts, runCommand } from './bank.js';
-import { commandsWith, tables } from './counter.js';
+import { events } from './account.ts';
+import { accounts, runCommand } from './bank.ts';
+import { commandsWith, tables } from './counter.ts';
 
 const right = commandsWith({ feePercent: 1 });
 const wrong = commandsWith({ feePercent: 10 });

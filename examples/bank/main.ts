@@ -1,11 +1,11 @@
 /**
  * A bank whose accounts are streams of events. A pure function decides, from past events, which commands are allowed.
  *
- * `npx tsx examples/bank/main.ts` runs it.
+ * `node examples/bank/main.ts` runs it.
  */
 import { MemoirError } from 'memoir';
 
-import { createBank, runCommand, statement, streamOf, transfer, type Bank } from './bank.js';
+import { createBank, runCommand, statement, streamOf, transfer, type Bank } from './bank.ts';
 
 /** Runs the demo; `say` receives each line of output. */
 export async function runDemo(say: (line: string) => void): Promise<Bank> {

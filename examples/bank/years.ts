@@ -1,7 +1,7 @@
 /**
  * A bank after years: an account of its first day is read after two million transactions of others, and a restart.
  *
- * `npx tsx examples/bank/years.ts [transactions]` runs it. With two million, it takes a few minutes and 300 MB of disk.
+ * `node examples/bank/years.ts [transactions]` runs it. With two million, it takes a few minutes and 300 MB of disk.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,8 +10,8 @@ import { join } from 'node:path';
 import { openStore } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 
-import { events } from './account.js';
-import { accounts, runCommand, statement } from './bank.js';
+import { events } from './account.ts';
+import { accounts, runCommand, statement } from './bank.ts';
 
 /** The transactions of each customer, and the number of customers who are served at once. */
 const VISITS = 20;

@@ -1,5 +1,5 @@
-import { DatabaseCluster } from '../../test/support/databases/database-cluster.js';
-import { PostgresServer } from '../../test/support/databases/postgres-server.js';
+import { DatabaseCluster } from '../../test/support/databases/database-cluster.ts';
+import { PostgresServer } from '../../test/support/databases/postgres-server.ts';
 
 /** The nodes of a database on this machine. */
 export interface Database {

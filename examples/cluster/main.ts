@@ -9,8 +9,8 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { freePorts } from '../../test/support/databases/database-cluster.js';
-import { startDatabase } from './database.js';
+import { freePorts } from '../../test/support/databases/database-cluster.ts';
+import { startDatabase } from './database.ts';
 
 interface Status {
   readonly role: string;
@@ -68,7 +68,7 @@ try {
 
 function start(server: number): void {
   const script = join(import.meta.dirname, 'server.ts');
-  const args = ['--import', 'tsx', script, engine, database.urls.join(','), String(ports[server])];
+  const args = [...process.execArgv, script, engine, database.urls.join(','), String(ports[server])];
   servers[server] = spawn(process.execPath, args, { stdio: 'inherit' });
   servers[server].on('exit', (code) => {
     if (code !== null) failure = `server ${server} has ended with code ${code}`;

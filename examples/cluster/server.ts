@@ -1,5 +1,5 @@
 /**
- * One of several servers that share a store: `tsx server.ts etcd URLS PORT`. Any of them accepts requests; those that
+ * One of several servers that share a store: `node server.ts etcd URLS PORT`. Any of them accepts requests; those that
  * write are sent on to the writer.
  *
  * - `GET /tickets`: the number of tickets, and whether this server writes

@@ -2,14 +2,14 @@ import { posix } from 'node:path';
 
 import { readAt } from 'memoir';
 
-import { GitError } from './git.js';
-import { formatTree } from './ls-tree.js';
-import { formatNameStatus, statusOf } from './name-status.js';
-import { differences, type FileEvent, historyOf, tree } from './questions.js';
-import { parseQuoted } from './quoted-path.js';
-import { commitLine, count, print, say } from './terminal.js';
-import type { TimeMachine } from './time-machine.js';
-import { verifyTrees } from './verify.js';
+import { GitError } from './git.ts';
+import { formatTree } from './ls-tree.ts';
+import { formatNameStatus, statusOf } from './name-status.ts';
+import { differences, type FileEvent, historyOf, tree } from './questions.ts';
+import { parseQuoted } from './quoted-path.ts';
+import { commitLine, count, print, say } from './terminal.ts';
+import type { TimeMachine } from './time-machine.ts';
+import { verifyTrees } from './verify.ts';
 
 /** Prints the tree of a revision or date, like `git ls-tree -r`. */
 export async function answerTree(machine: TimeMachine, point: string): Promise<void> {

@@ -1,8 +1,8 @@
 import type { Buffer } from 'node:buffer';
 
-import type { Change, FileMode, LineCount } from './commit.js';
-import { bytesToPath } from './git-path.js';
-import { GitError } from './git.js';
+import type { Change, FileMode, LineCount } from './commit.ts';
+import { bytesToPath } from './git-path.ts';
+import { GitError } from './git.ts';
 
 const COLON = 0x3a;
 const TAB = 0x09;

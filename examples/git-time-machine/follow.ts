@@ -2,11 +2,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Batch } from 'memoir';
 import { skip } from 'rxjs';
 
-import { GitError } from './git.js';
-import { type Summary, summary } from './questions.js';
-import type { tables } from './tables.js';
-import { commitLine, count, print, say } from './terminal.js';
-import type { TimeMachine } from './time-machine.js';
+import { GitError } from './git.ts';
+import { type Summary, summary } from './questions.ts';
+import type { tables } from './tables.ts';
+import { commitLine, count, print, say } from './terminal.ts';
+import type { TimeMachine } from './time-machine.ts';
 
 const POLL_MS = 1000;
 

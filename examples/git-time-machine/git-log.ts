@@ -1,7 +1,7 @@
-import type { Commit } from './commit.js';
-import { type GitRepository, resolveCommit } from './git-repository.js';
-import { GitError, streamGit } from './git.js';
-import { LOG_FORMAT, LogParser } from './log-parser.js';
+import type { Commit } from './commit.ts';
+import { type GitRepository, resolveCommit } from './git-repository.ts';
+import { GitError, streamGit } from './git.ts';
+import { LOG_FORMAT, LogParser } from './log-parser.ts';
 
 export interface CommitRange {
   /** The commit before the first one to read. By default, the history is read from its root. */

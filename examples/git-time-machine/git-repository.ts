@@ -1,5 +1,5 @@
-import { bytesToPath } from './git-path.js';
-import { GitError, runGit, streamGit } from './git.js';
+import { bytesToPath } from './git-path.ts';
+import { GitError, runGit, streamGit } from './git.ts';
 
 /** A path in a git repository, and its settings there. */
 export interface GitRepository {

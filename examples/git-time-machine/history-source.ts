@@ -1,8 +1,8 @@
-import type { Commit } from './commit.js';
-import { type CommitRange, readCommits } from './git-log.js';
-import { type GitRepository, readLine, resolveCommit, resolveDate } from './git-repository.js';
-import type { TreeFormat } from './ls-tree.js';
-import { say } from './terminal.js';
+import type { Commit } from './commit.ts';
+import { type CommitRange, readCommits } from './git-log.ts';
+import { type GitRepository, readLine, resolveCommit, resolveDate } from './git-repository.ts';
+import type { TreeFormat } from './ls-tree.ts';
+import { say } from './terminal.ts';
 
 /** The source of a history: a git repository, or the recorded history of this example. */
 export interface HistorySource {

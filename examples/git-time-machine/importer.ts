@@ -1,7 +1,7 @@
 import { posix } from 'node:path';
 
-import type { Author, Change, Commit } from './commit.js';
-import type { CommitRow, History, Tx } from './tables.js';
+import type { Author, Change, Commit } from './commit.ts';
+import type { CommitRow, History, Tx } from './tables.ts';
 
 /** Adds a commit in one transaction, whose id is that of the commit. An empty commit also adds a row. */
 export function importCommit(store: History, commit: Commit): void {

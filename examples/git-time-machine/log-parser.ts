@@ -1,9 +1,9 @@
 import type { Buffer } from 'node:buffer';
 
-import { ChangeParser } from './change-parser.js';
-import type { Commit } from './commit.js';
-import { GitError } from './git.js';
-import { NulFields } from './nul-fields.js';
+import { ChangeParser } from './change-parser.ts';
+import type { Commit } from './commit.ts';
+import { GitError } from './git.ts';
+import { NulFields } from './nul-fields.ts';
 
 /**
  * The header fields of a commit: id, parents, name and email of the author, both dates, subject. Each ends in a zero

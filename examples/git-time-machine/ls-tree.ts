@@ -1,7 +1,7 @@
 import { Buffer } from 'node:buffer';
 
-import type { FileMode } from './commit.js';
-import { quoteBinary, toBinary } from './quoted-path.js';
+import type { FileMode } from './commit.ts';
+import { quoteBinary, toBinary } from './quoted-path.ts';
 
 export interface TreeEntry {
   readonly path: string;

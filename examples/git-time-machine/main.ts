@@ -1,17 +1,17 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
-import { answerDiff, answerHistory, answerTree, answerVerify } from './answers.js';
-import { parseRequest, type Request, USAGE, UsageError } from './arguments.js';
-import { follow } from './follow.js';
-import { openRepository, resolveCommit } from './git-repository.js';
-import { GitError, type GitErrorCode } from './git.js';
-import { gitSource, type HistorySource } from './history-source.js';
-import { ProgressBar } from './progress-bar.js';
-import { recordedSource } from './recorded-history.js';
-import { endWithOutput, print, say } from './terminal.js';
-import { TimeMachine } from './time-machine.js';
-import { tour } from './tour.js';
+import { answerDiff, answerHistory, answerTree, answerVerify } from './answers.ts';
+import { parseRequest, type Request, USAGE, UsageError } from './arguments.ts';
+import { follow } from './follow.ts';
+import { openRepository, resolveCommit } from './git-repository.ts';
+import { GitError, type GitErrorCode } from './git.ts';
+import { gitSource, type HistorySource } from './history-source.ts';
+import { ProgressBar } from './progress-bar.ts';
+import { recordedSource } from './recorded-history.ts';
+import { endWithOutput, print, say } from './terminal.ts';
+import { TimeMachine } from './time-machine.ts';
+import { tour } from './tour.ts';
 
 /** The repository of this example, which is the default. */
 const HERE = resolve(import.meta.dirname, '../..');
@@ -105,7 +105,7 @@ async function followUntilStopped(machine: TimeMachine): Promise<void> {
   const { repository, name } = machine.source;
   if (repository === undefined) return say(`Nothing will happen to ${name}, so there is nothing to follow.`);
   const stop = new AbortController();
-  // npm and tsx forward signals that the terminal has already sent, so repeated ones are ignored.
+  // npm forwards signals that the terminal has already sent, so repeated ones are ignored.
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => stop.abort());
   say(`Following HEAD of ${name}: new commits appear here as they are made. Ctrl-C stops.`);
   await follow(machine, stop.signal);

@@ -1,8 +1,8 @@
 import { Buffer } from 'node:buffer';
 
-import type { FileMode } from './commit.js';
-import { quoteBinary, toBinary } from './quoted-path.js';
-import type { FileDifference } from './questions.js';
+import type { FileMode } from './commit.ts';
+import { quoteBinary, toBinary } from './quoted-path.ts';
+import type { FileDifference } from './questions.ts';
 
 /** Returns the same bytes as `git diff-tree -r --no-renames --ignore-submodules=none --name-status`. */
 export function formatNameStatus(differences: readonly FileDifference[], quotePath: boolean): Buffer {

@@ -1,4 +1,4 @@
-import { count, say } from './terminal.js';
+import { count, say } from './terminal.ts';
 
 const DRAW_EVERY_MS = 100;
 const BAR_COLUMNS = 30;

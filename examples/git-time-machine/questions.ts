@@ -1,4 +1,4 @@
-import type { CommitRow, Db, FileRow, History } from './tables.js';
+import type { CommitRow, Db, FileRow, History } from './tables.ts';
 
 /** A query of one state: a function of a view, which works on present and past states and as a live query. */
 export type Question<A> = (db: Db) => A;

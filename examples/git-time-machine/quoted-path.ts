@@ -1,6 +1,6 @@
 import { Buffer } from 'node:buffer';
 
-import { bytesToPath, pathToBytes } from './git-path.js';
+import { bytesToPath, pathToBytes } from './git-path.ts';
 
 // oxlint-disable-next-line no-control-regex -- control characters are what must be quoted
 const ALWAYS = /["\\\x00-\x1f\x7f]/g;

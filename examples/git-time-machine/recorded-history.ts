@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 
-import type { Commit } from './commit.js';
-import { GitError } from './git.js';
-import type { HistorySource } from './history-source.js';
+import type { Commit } from './commit.ts';
+import { GitError } from './git.ts';
+import type { HistorySource } from './history-source.ts';
 
 /**
  * The history that is used without git: a few commits with all special cases, as `readCommits` returns them.

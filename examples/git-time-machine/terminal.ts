@@ -1,6 +1,6 @@
 import type { Buffer } from 'node:buffer';
 
-import type { CommitRow } from './tables.js';
+import type { CommitRow } from './tables.ts';
 
 const ID_DIGITS = 10;
 const CHARACTERS_MAX = 72;

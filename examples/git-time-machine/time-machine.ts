@@ -1,9 +1,9 @@
-import { GitError } from './git.js';
-import type { HistorySource } from './history-source.js';
-import { importCommit, offsetOf, returnTo } from './importer.js';
-import { parseInstant } from './instant.js';
-import { commitBy } from './questions.js';
-import { createHistory, type History } from './tables.js';
+import { GitError } from './git.ts';
+import type { HistorySource } from './history-source.ts';
+import { importCommit, offsetOf, returnTo } from './importer.ts';
+import { parseInstant } from './instant.ts';
+import { commitBy } from './questions.ts';
+import { createHistory, type History } from './tables.ts';
 
 export interface TimeMachineOptions {
   /** Whether to count lines; see `CommitRange`. */

@@ -1,9 +1,9 @@
 import type { Batch } from 'memoir';
 import { lastValueFrom, take, toArray } from 'rxjs';
 
-import { showPath } from './quoted-path.js';
-import type { History, tables } from './tables.js';
-import { clipped, count } from './terminal.js';
+import { showPath } from './quoted-path.ts';
+import type { History, tables } from './tables.ts';
+import { clipped, count } from './terminal.ts';
 
 const TRANSACTIONS_MAX = 3;
 

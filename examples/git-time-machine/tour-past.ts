@@ -1,9 +1,9 @@
 import { timeline } from 'memoir';
 import { count, groupBy } from 'memoir/folds';
 
-import { commitAt } from './questions.js';
-import { type History, tables } from './tables.js';
-import { dayOf, plain } from './terminal.js';
+import { commitAt } from './questions.ts';
+import { type History, tables } from './tables.ts';
+import { dayOf, plain } from './terminal.ts';
 
 const ROWS_MAX = 7;
 const COLUMNS_MAX = 2;

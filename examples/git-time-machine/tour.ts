@@ -1,8 +1,8 @@
-import { count, print } from './terminal.js';
-import type { TimeMachine } from './time-machine.js';
-import { showChanges } from './tour-changes.js';
-import { showCluster } from './tour-cluster.js';
-import { showPast } from './tour-past.js';
+import { count, print } from './terminal.ts';
+import type { TimeMachine } from './time-machine.ts';
+import { showChanges } from './tour-changes.ts';
+import { showCluster } from './tour-cluster.ts';
+import { showPast } from './tour-past.ts';
 
 /** Prints the three uses of memoir, each with its calls and their results. */
 export async function tour({ store, source }: TimeMachine): Promise<void> {

@@ -1,9 +1,9 @@
-import { runGit } from './git.js';
-import type { GitRepository } from './git-repository.js';
-import { offsetOf } from './importer.js';
-import { formatTree } from './ls-tree.js';
-import { commitAt, tree } from './questions.js';
-import type { TimeMachine } from './time-machine.js';
+import { runGit } from './git.ts';
+import type { GitRepository } from './git-repository.ts';
+import { offsetOf } from './importer.ts';
+import { formatTree } from './ls-tree.ts';
+import { commitAt, tree } from './questions.ts';
+import type { TimeMachine } from './time-machine.ts';
 
 export interface Verification {
   readonly verified: number;

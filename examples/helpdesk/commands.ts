@@ -3,7 +3,7 @@
 import * as t from 'io-ts';
 import { commandOn, Rejection } from 'memoir/commands';
 
-import { events, tables, type Tx } from './tables.js';
+import { events, tables, type Tx } from './tables.ts';
 
 const command = commandOn(tables, events).forUser<{ id: string }>();
 const OnTicket = t.strict({ ticket: t.number });

@@ -7,7 +7,7 @@ import { effects, openStore, table } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 import { fileLogs, openStores } from 'memoir/stores';
 
-import { environmentName, helpdeskOptions, type Helpdesk, type SendMail } from './helpdesk.js';
+import { environmentName, helpdeskOptions, type Helpdesk, type SendMail } from './helpdesk.ts';
 
 const users = table(t.strict({ id: t.string }), { primaryKey: 'id' });
 const memberships = table(t.strict({ user: t.string, company: t.string }), {

@@ -2,10 +2,10 @@ import { effects, openStore } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 import { sessionTables } from 'memoir/server';
 
-import { addAnswer, addMessage } from './commands.js';
-import { agentFor, openCount } from './queries.js';
-import { events, tables, type Tx } from './tables.js';
-import { upgrades } from './upgrades.js';
+import { addAnswer, addMessage } from './commands.ts';
+import { agentFor, openCount } from './queries.ts';
+import { events, tables, type Tx } from './tables.ts';
+import { upgrades } from './upgrades.ts';
 
 export interface Mail {
   readonly to: string;

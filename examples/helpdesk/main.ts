@@ -12,8 +12,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { MemoirError, undoStacks } from 'memoir';
 
-import { answer, assign, busiestMoment, claim, close, forget, historyOf, openHelpdesk, receive } from './helpdesk.js';
-import { openTickets, workload } from './queries.js';
+import { answer, assign, busiestMoment, claim, close, forget, historyOf, openHelpdesk, receive } from './helpdesk.ts';
+import { openTickets, workload } from './queries.ts';
 
 /** Runs the demo; `say` receives each line of output. */
 export async function runDemo(dir: string, say: (line: string) => void): Promise<void> {

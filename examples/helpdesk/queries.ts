@@ -2,7 +2,7 @@
 
 import { param, queryOn } from 'memoir/query';
 
-import { tables } from './tables.js';
+import { tables } from './tables.ts';
 
 const query = queryOn(tables);
 

@@ -1,5 +1,5 @@
-import { hire, type Companies } from './companies.js';
-import { answer, close, receive, type Helpdesk } from './helpdesk.js';
+import { hire, type Companies } from './companies.ts';
+import { answer, close, receive, type Helpdesk } from './helpdesk.ts';
 
 /** Adds two companies. Ada works for both. */
 export async function addSamples(companies: Companies): Promise<void> {

@@ -14,10 +14,10 @@ import { build } from 'esbuild';
 import { serve } from 'memoir/server';
 import { nodeHandler } from 'memoir/server/node';
 
-import { commands } from './commands.js';
-import { openCompanies } from './companies.js';
-import type { SendMail } from './helpdesk.js';
-import { addSamples } from './samples.js';
+import { commands } from './commands.ts';
+import { openCompanies } from './companies.ts';
+import type { SendMail } from './helpdesk.ts';
+import { addSamples } from './samples.ts';
 
 /** Serves the page and its API on the loopback interface. */
 export async function startHelpdesk(dir: string, port: number, send: SendMail) {

@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { table, upgrade } from 'memoir';
 
-import { tables } from './tables.js';
+import { tables } from './tables.ts';
 
 /** The first release had one text in each ticket, and no messages. Its definition stays here as it was. */
 export const firstTickets = table(

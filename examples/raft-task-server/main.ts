@@ -19,7 +19,7 @@ const root = mkdtempSync(join(tmpdir(), 'memoir-raft-'));
 
 function start(id: string) {
   const program = fileURLToPath(new URL('node.ts', import.meta.url));
-  const args = ['--import', 'tsx', program, id, join(root, id), String(PORTS[id])];
+  const args = [...process.execArgv, program, id, join(root, id), String(PORTS[id])];
   const child = spawn(process.execPath, args, { stdio: 'inherit' });
   const ended = once(child, 'exit');
   return { stop: (signal: NodeJS.Signals) => (child.kill(signal), ended) };

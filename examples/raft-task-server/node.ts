@@ -8,7 +8,7 @@ import { hashicorpRaft } from 'memoir/raft';
 import { serve } from 'memoir/server';
 import { nodeHandler } from 'memoir/server/node';
 
-import { commands, events, tables } from './tasks.js';
+import { commands, events, tables } from './tasks.ts';
 
 const bootstrap = { a: '127.0.0.1:18101', b: '127.0.0.1:18102', c: '127.0.0.1:18103' };
 const [id, dir, port] = process.argv.slice(2) as [keyof typeof bootstrap, string, string];

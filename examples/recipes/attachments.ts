@@ -1,7 +1,7 @@
 /**
  * Uploads and downloads, with the store and the files in a temporary folder. See docs/recipes/attachments.md.
  *
- * Run it with `APP_ENV=development npx tsx examples/recipes/attachments.ts`.
+ * Run it with `APP_ENV=development node examples/recipes/attachments.ts`.
  */
 import { randomUUID } from 'node:crypto';
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';

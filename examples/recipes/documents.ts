@@ -1,7 +1,7 @@
 /** Edits of a long text, each of which writes one short row. See docs/recipes/documents.md. */
 import { createStore, type MemoirError } from 'memoir';
 
-import { content, events, tables, textOf, type Edit } from './chunked-text.js';
+import { content, events, tables, textOf, type Edit } from './chunked-text.ts';
 
 // A real program opens the store from a log, with `openStore`.
 const store = createStore({ tables, events, projections: [content] });

@@ -2,7 +2,7 @@
 import { openNode } from 'memoir/fsm';
 import { localCluster } from 'memoir/testing';
 
-import { commands, tables, withLock } from './lock-service.js';
+import { commands, tables, withLock } from './lock-service.ts';
 
 const cluster = localCluster();
 const a = await openNode({ tables, commands, consensus: cluster.member('a') });

@@ -2,9 +2,9 @@
  * A shop whose orders are streams of events. A projection of the sales is corrected while orders come in, and another
  * projection follows the shop at its own pace.
  *
- * `npx tsx examples/shop/main.ts` runs it.
+ * `node examples/shop/main.ts` runs it.
  */
-import { createShop, hours, runCommand, salesV1, salesV2, type Shop } from './shop.js';
+import { createShop, hours, runCommand, salesV1, salesV2, type Shop } from './shop.ts';
 
 const ITEMS = ['book', 'lamp', 'rug'] as const;
 const price = (item: string): number => item.length * 500;

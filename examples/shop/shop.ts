@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { createStore, decideOn, projection, table } from 'memoir';
 import { count, sum, window } from 'memoir/folds';
 
-import { events, order, type Command, type Order } from './order.js';
+import { events, order, type Command, type Order } from './order.ts';
 
 const Sales = t.strict({ item: t.string, orders: t.number, cents: t.number });
 const salesTables = { sales: table(Sales, { primaryKey: 'item', indexes: { byCents: ['cents'] } }) };

@@ -1,7 +1,7 @@
 import { connect } from 'memoir/client';
 
-import { commands } from '../commands.js';
-import { tables } from '../tables.js';
+import { commands } from '../commands.ts';
+import { tables } from '../tables.ts';
 
 /** Each agent has a client of their own, as on two computers. Rows and commands survive a reload. */
 export function connectAs(id: string, company: string) {

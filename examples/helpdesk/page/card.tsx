@@ -1,8 +1,8 @@
 import type { ResultOf } from 'memoir/query';
 import { memo, useState } from 'react';
 
-import type { board } from '../queries.js';
-import { nameOf } from './agent.js';
+import type { board } from '../queries.ts';
+import { nameOf } from './agent.ts';
 
 export type Ticket = ResultOf<typeof board>[number];
 type Action<More = unknown> = (input: { ticket: number } & More) => unknown;

@@ -2,9 +2,9 @@ import { Rejection } from 'memoir/commands';
 import { useCommand, useLive, useStatus } from 'memoir/react';
 import { useEffect, useState } from 'react';
 
-import { allMessages, board } from '../queries.js';
-import { nameOf, type DeskClient } from './agent.js';
-import { Card, type Ticket } from './card.js';
+import { allMessages, board } from '../queries.ts';
+import { nameOf, type DeskClient } from './agent.ts';
+import { Card, type Ticket } from './card.tsx';
 
 const STATUSES = ['open', 'answered', 'closed'] as const;
 

@@ -1,8 +1,8 @@
 import { StrictMode } from 'react';
 import { createRoot } from 'react-dom/client';
 
-import { connectAs, nameOf } from './agent.js';
-import { Desk } from './desk.js';
+import { connectAs, nameOf } from './agent.ts';
+import { Desk } from './desk.tsx';
 
 const company = new URLSearchParams(location.search).get('company') ?? 'acme';
 const colleague = company === 'acme' ? 'bob' : 'cleo';

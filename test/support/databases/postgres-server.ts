@@ -8,7 +8,7 @@ import { promisify } from 'node:util';
 
 import pg from 'pg';
 
-import { freePorts } from './database-cluster.js';
+import { freePorts } from './database-cluster.ts';
 
 const READY_MS = 60_000;
 const PASSWORD = 'secret';

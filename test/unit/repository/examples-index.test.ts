@@ -17,5 +17,5 @@ it('links to every example', () => {
 it('names only files and scripts that exist', () => {
   const { scripts } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { scripts: object };
   expect(matchesOf(/npm run ([\w:]+)/g).filter((name) => !(name in scripts))).toEqual([]);
-  expect(matchesOf(/(?:\]\(|tsx examples\/)([^)`]+)/g).filter((path) => !existsSync(join(folder, path)))).toEqual([]);
+  expect(matchesOf(/(?:\]\(|node examples\/)([^)`]+)/g).filter((path) => !existsSync(join(folder, path)))).toEqual([]);
 });
