@@ -22,6 +22,7 @@ import type * as replay from 'memoir/replay';
 import manifest from '../../package.json' with { type: 'json' };
 import { EXIT, Failure } from '../failure.js';
 import { resemblesAddress } from '../postgres/connection-url.js';
+import { typeScriptAdvice } from './typescript-advice.js';
 
 /** The functions of memoir, from the copy that made the definitions: another one does not accept them. */
 export interface Library {
@@ -103,11 +104,7 @@ export async function loadDefinitions(path: string): Promise<Program> {
   if (resemblesAddress(path)) throw new Failure(EXIT.usage, '--definitions takes the path of a module, not a URL');
   const file = resolve(path);
   const module = await importFile<Readonly<Record<string, unknown>>>(file).catch((error: unknown) => {
-    const message = messageOf(error);
-    // Node before 22.18 needs a loader for TypeScript.
-    const isSource = (error as NodeJS.ErrnoException).code === 'ERR_UNKNOWN_FILE_EXTENSION';
-    const advice = isSource ? '. Give the compiled file, or set NODE_OPTIONS to "--import tsx"' : '';
-    throw new Failure(EXIT.usage, `cannot load ${path}: ${message}${advice}`);
+    throw new Failure(EXIT.usage, `cannot load ${path}: ${messageOf(error)}${typeScriptAdvice(file, error)}`);
   });
   const exported = { ...(module['default'] as object | undefined), ...module } as Record<string, unknown>;
   const library = await libraryFor(file, path);
