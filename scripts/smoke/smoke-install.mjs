@@ -13,7 +13,7 @@ function commandsIn(block) {
   return block.split('\n').map((line) => line.replace(/ +#.*/, ''));
 }
 
-/** @param smoke `program` returns the README's first program, as JavaScript */
+/** @param smoke `program` is the README's first program */
 export function checkInstalling(smoke) {
   const { root, elsewhere, program, check, run, expectOutput } = smoke;
   const [build, install] = commandsIn(blockIn('../README.md', 'To install it', 'sh'));
@@ -47,10 +47,10 @@ export function checkInstalling(smoke) {
     check(`the documented command of ${name} installs the library and the command line`, () => {
       const project = join(elsewhere, `with-${name}`);
       mkdirSync(project);
-      writeFileSync(join(project, 'package.json'), '{"private":true,"type":"module"}');
-      writeFileSync(join(project, 'readme.js'), program());
+      writeFileSync(join(project, 'package.json'), '{"type":"commonjs"}'); // the default of `npm init`
+      writeFileSync(join(project, 'main.mts'), program);
       shell(command.replace('/path/to/memoir', '../clone'), project);
-      if (!shell('node readme.js', project).includes('closed')) throw new Error('it printed something else');
+      if (!shell('node main.mts', project).includes('closed')) throw new Error('it printed something else');
       const { version } = JSON.parse(readFileSync(join(clone, 'package.json'), 'utf8'));
       expectOutput(shell('npx --offline memoir --version', project), version);
     });

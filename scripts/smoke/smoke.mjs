@@ -292,8 +292,7 @@ async function checkToolsAndInstalling() {
     // The binaries are in packages for each platform. Install scripts would only copy them.
     check('the tools install', () => run('npm', [...INSTALL, '--ignore-scripts', ...TOOLS]));
     checkTools({ folder, elsewhere, check, write, run, expectOutput });
-    const program = () => readFileSync(join(folder, 'readme.js'), 'utf8');
-    checkInstalling({ root, elsewhere, program, check, run, expectOutput });
+    checkInstalling({ root, elsewhere, program: README, check, run, expectOutput });
   } finally {
     await gitFailure;
   }

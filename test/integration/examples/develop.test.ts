@@ -2,7 +2,7 @@
 
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { appendFileSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
+import { appendFileSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
@@ -13,13 +13,14 @@ import { expect, it, onTestFinished } from 'vitest';
 import { createViteServer } from 'vitest/node';
 
 import { testFolder } from '../../support/folders/temporary-folders.js';
+import { installSources } from '../../support/repository/install-sources.js';
 import { root } from '../../support/repository/repository.js';
 
 const { compilerOptions } = JSON.parse(readFileSync(join(root, 'tsconfig.json'), 'utf8')) as {
   readonly compilerOptions: { readonly paths: Readonly<Record<string, readonly [string]>> };
 };
 
-/** Returns the name and the bundle of each entry. Loading the sources one by one takes much longer. */
+/** Returns the name and the bundle of each entry, for Vite. Loading the sources one by one takes much longer. */
 function bundleEntries(outdir: string): readonly (readonly [string, string])[] {
   const entryPoints = Object.entries(compilerOptions.paths).map(([out, [path]]) => ({ in: join(root, path), out }));
   buildSync({
@@ -43,12 +44,10 @@ function createProject(): string {
     for (const [, name, code] of text.matchAll(/^```.+\n\/\/ (\S+)\n([^]*?)^```/gm)) write(name!, code!);
   }
   const entries = bundleEntries(join(dir, 'bundles'));
-  const paths = Object.fromEntries(entries.map(([name, path]) => [name, [path]]));
   // Vite takes the first alias that is a prefix of the import.
   const alias = Object.fromEntries(entries.toSorted(([a], [b]) => b.length - a.length));
-  symlinkSync(join(root, 'node_modules'), join(dir, 'node_modules'), 'junction');
+  installSources(dir);
   write('package.json', '{"type":"module"}');
-  write('tsconfig.json', JSON.stringify({ compilerOptions: { paths } }));
   write(
     'vite.config.js',
     `export default ${JSON.stringify({ resolve: { alias }, cacheDir: '.vite', oxc: { target: 'esnext' } })};`,
@@ -56,10 +55,9 @@ function createProject(): string {
   return dir;
 }
 
-/** Starts `tsx watch`. Returns a function that resolves with the origin of the next server that it starts. */
+/** Starts `node --watch`. Returns a function that resolves with the origin of the next server that it starts. */
 function watchServer(cwd: string): () => Promise<string> {
-  const args = [join(root, 'node_modules/tsx/dist/cli.mjs'), 'watch', 'server.ts'];
-  const child = spawn(process.execPath, args, {
+  const child = spawn(process.execPath, ['--watch', 'server.ts'], {
     cwd,
     env: { ...process.env, PORT: '0' },
     stdio: ['pipe', 'pipe', 'inherit'],
@@ -75,13 +73,13 @@ function watchServer(cwd: string): () => Promise<string> {
       const origin = /http:\/\/[\d.:]+/.exec(line.value);
       if (origin !== null) return origin[0];
     }
-    throw new Error('tsx has exited');
+    throw new Error('the watcher has exited');
   };
 }
 
 const COMPONENT = `
 import { desk } from './client.js';
-import { newest } from './shared.js';
+import { newest } from './shared.ts';
 Object.assign(window, { desk, newest });
 (window.clients ??= []).push(desk);
 import.meta.hot.accept();

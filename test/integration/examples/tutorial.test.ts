@@ -9,7 +9,7 @@ import { AppProxy } from '../../support/browsers/app-proxy.js';
 import { Browser, BROWSERS, type BrowserName } from '../../support/browsers/browser.js';
 import { TutorialPage } from '../../support/browsers/tutorial-page.js';
 import { suiteFolder } from '../../support/folders/temporary-folders.js';
-import { buildProgram } from '../../support/processes/build-program.js';
+import { installSources } from '../../support/repository/install-sources.js';
 import { root } from '../../support/repository/repository.js';
 
 const cwd = suiteFolder();
@@ -20,11 +20,13 @@ beforeAll(() => {
   for (const [, code, name] of text.matchAll(/^```.+\n(\/\/ (\S+)\n[^]*?)^```$/gm))
     writeFileSync(join(cwd, name!), code!);
   writeFileSync(join(cwd, 'package.json'), '{"type":"module"}');
-  symlinkSync(join(root, 'node_modules'), join(cwd, 'node_modules'));
+  installSources(cwd);
   symlinkSync(join(root, 'src'), join(cwd, 'src'));
   renameSync(join(cwd, 'tsconfig.json'), join(cwd, 'tutorial.json'));
   const { paths } = JSON.parse(readFileSync(join(root, 'tsconfig.json'), 'utf8')).compilerOptions;
-  const config = { extends: './tutorial.json', compilerOptions: { paths }, include: ['*.ts', '*.tsx'] };
+  // The sources of memoir are compiled too, and have syntax that Node cannot strip. The server's start checks the rest.
+  const compilerOptions = { paths, erasableSyntaxOnly: false };
+  const config = { extends: './tutorial.json', compilerOptions, include: ['*.ts', '*.tsx'] };
   writeFileSync(join(cwd, 'tsconfig.json'), JSON.stringify(config));
 });
 
@@ -32,8 +34,7 @@ beforeAll(() => {
 async function startServer(): Promise<string> {
   rmSync(join(cwd, 'data'), { recursive: true, force: true });
   const env = { ...process.env, PORT: '0' };
-  const program = await buildProgram(join(cwd, 'server.ts'));
-  const server = spawn(process.execPath, [program], { cwd, env, stdio: ['ignore', 'pipe', 'inherit'] });
+  const server = spawn(process.execPath, ['server.ts'], { cwd, env, stdio: ['ignore', 'pipe', 'inherit'] });
   const exited = once(server, 'exit');
   onTestFinished(async () => void (server.kill(), await exited));
   const [printed] = await Promise.race([once(server.stdout, 'data'), exited]);

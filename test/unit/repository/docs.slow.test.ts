@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { beforeAll, describe, expect, it } from 'vitest';
@@ -13,6 +13,7 @@ import {
   instrumented,
   isRun,
 } from '../../support/repository/doc-blocks.js';
+import { installSources } from '../../support/repository/install-sources.js';
 import { filesIn, root } from '../../support/repository/repository.js';
 import { parse } from '../../support/repository/source.js';
 
@@ -42,8 +43,7 @@ describe.skipIf(blocks.length === 0)('the code in the documentation', () => {
   let reports: ReadonlyMap<DocBlock, Report>;
 
   beforeAll(() => {
-    // On Windows, a junction needs no privilege, unlike a symbolic link. Other systems ignore the type.
-    symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'), 'junction');
+    installSources(folder);
     writeFileSync(join(folder, 'package.json'), '{"private":true,"type":"module"}');
     const paths = Object.fromEntries(
       Object.entries(compilerOptions.paths).map(([name, to]) => [name, to.map((path) => join(root, path))]),
@@ -101,6 +101,29 @@ describe.skipIf(blocks.length === 0)('the code in the documentation', () => {
     expect(problems, `Examples may import ${known.join(', ')} and node: modules.`).toEqual([]);
   });
 
+  it('has only syntax that Node can strip', () => {
+    // `erasableSyntaxOnly` cannot check this, since the blocks are compiled together with the sources of memoir.
+    const program = `
+      for (const { name, code } of JSON.parse(fs.readFileSync(0, 'utf8'))) {
+        try {
+          require('node:module').stripTypeScriptTypes(code);
+        } catch (error) {
+          // An ignored block may be a fragment, which does not parse.
+          if (error.code !== 'ERR_INVALID_TYPESCRIPT_SYNTAX') console.log(name, error.message);
+        }
+      }`;
+    const options = { input: JSON.stringify(blocks), encoding: 'utf8' } as const;
+    expect(spawnSync(process.execPath, ['--eval', program], options)).toMatchObject({ status: 0, stdout: '' });
+  });
+
+  it('imports its own files by the names that Node needs', () => {
+    const problems = blocks.filter(({ code }) => /(from|import) '\.[^']*(?<!\.m?ts)'/.test(code));
+    expect(
+      problems.map(({ name }) => name),
+      'End a relative import in ".ts".',
+    ).toEqual([]);
+  });
+
   it('has a reason for each block that is not checked', () => {
     const silent = blocks.filter((block) => block.ignored === '').map((block) => block.name);
     expect(silent, 'Write the reason after the language: ```ts ignore it needs a cluster of three').toEqual([]);
@@ -115,22 +138,16 @@ describe.skipIf(blocks.length === 0)('the code in the documentation', () => {
   });
 });
 
-/** Runs the blocks in a Node process with tsx, which resolves modules like Node. */
+/** Runs the blocks in a Node process without a loader, as a reader does. */
 function runAll(folder: string): ReadonlyMap<DocBlock, Report> {
   if (run.length === 0) return new Map();
   const results = join(folder, 'results.json');
   const files = run.map((_, i) => join(folder, `run-${i}.ts`));
   const runner = join(root, 'test/support/repository/run-blocks.mjs');
-  const { status, stderr } = spawnSync(process.execPath, ['--import', 'tsx', runner, results, ...files], {
+  const { status, stderr } = spawnSync(process.execPath, [runner, results, ...files], {
     encoding: 'utf8',
     cwd: folder,
-    env: {
-      ...process.env,
-      APP_ENV: 'development',
-      TSX_TSCONFIG_PATH: join(folder, 'tsconfig.json'),
-      NO_COLOR: '1',
-      NODE_OPTIONS: '',
-    },
+    env: { ...process.env, APP_ENV: 'development', NO_COLOR: '1', NODE_OPTIONS: '' },
     timeout: 180_000,
   });
   if (status !== 0) throw new Error(`the blocks failed: ${stderr}`);

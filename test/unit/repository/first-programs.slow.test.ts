@@ -1,16 +1,16 @@
-// Runs the programs that a new user tries first, each in its own process. `docs.slow.test.ts` checks their output, but
-// ends its process by force. The web tutorial, which starts servers, is tested in `integration/examples`.
+// Runs the programs that a new user tries first, each with `node NAME.mts`. `docs.slow.test.ts` checks their output,
+// but ends its process by force. The web tutorial, which starts servers, is tested in `integration/examples`.
 
 import { spawnSync } from 'node:child_process';
-import { symlinkSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { beforeAll, expect, it } from 'vitest';
 
 import { folderIn, suiteFolder } from '../../support/folders/temporary-folders.js';
-import { buildPrograms } from '../../support/processes/build-program.js';
 import { blocksIn } from '../../support/repository/doc-blocks.js';
-import { filesIn, root } from '../../support/repository/repository.js';
+import { installSources } from '../../support/repository/install-sources.js';
+import { filesIn } from '../../support/repository/repository.js';
 
 /** How long a program may run on a busy machine, in ms. */
 const RUN_MS_MAX = 30_000;
@@ -23,13 +23,12 @@ const documents = [
 const programs = documents
   .flatMap((document) => blocksIn(document))
   .filter(({ ignored, code }) => ignored === undefined && !code.includes('.listen('))
-  .map((block, index) => ({ ...block, index, source: join(folder, `program-${index}.ts`) }));
-let built: readonly string[];
+  .map((block, index) => ({ ...block, source: join(folder, `program-${index}.mts`) }));
 
-beforeAll(async () => {
-  symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'), 'junction');
+beforeAll(() => {
+  installSources(folder);
+  writeFileSync(join(folder, 'package.json'), '{"type":"commonjs"}'); // as `npm init -y` writes it
   for (const { source, code } of programs) writeFileSync(source, code);
-  built = await buildPrograms(programs.map(({ source }) => source));
 });
 
 it('finds programs in the README and in docs/start', () => {
@@ -37,8 +36,8 @@ it('finds programs in the README and in docs/start', () => {
   expect(pages).toEqual(expect.arrayContaining(['README.md', 'docs/start/state-machine.md']));
 });
 
-it.each(programs)('$name ends by itself, without an error or a warning', ({ index }) => {
-  const { status, signal, stderr } = spawnSync(process.execPath, [built[index]!], {
+it.each(programs)('$name ends by itself, without an error or a warning', ({ source }) => {
+  const { status, signal, stderr } = spawnSync(process.execPath, [source], {
     cwd: folderIn(folder),
     env: { ...process.env, APP_ENV: 'development', NODE_ENV: undefined, NODE_OPTIONS: undefined },
     encoding: 'utf8',
