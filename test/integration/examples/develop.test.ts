@@ -90,11 +90,14 @@ it('passes the tests with fake timers and marbles', async () => {
     join(root, 'node_modules/vitest/vitest.mjs'),
     'run',
     '--reporter=json',
+    '--outputFile=report.json',
     '--configLoader=native',
     '--testTimeout=0',
   ];
-  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: createProject() });
-  expect(JSON.parse(stdout)).toMatchObject({ numPassedTests: 2, success: true });
+  const cwd = createProject();
+  await promisify(execFile)(process.execPath, args, { cwd });
+  const report: unknown = JSON.parse(readFileSync(join(cwd, 'report.json'), 'utf8'));
+  expect(report).toMatchObject({ numPassedTests: 2, success: true });
 });
 
 it('keeps the client and the data while files are edited', async () => {
