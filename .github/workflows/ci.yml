@@ -91,14 +91,14 @@ jobs:
       fail-fast: false
       matrix:
         os: [windows-latest, macos-latest]
-        node: [20, 26]
     steps:
       - uses: actions/checkout@v7
         with:
           fetch-depth: 0
       - uses: actions/setup-node@v7
         with:
-          node-version: ${{ matrix.node }}
+          node-version: 26
+          check-latest: true # the runner's own Node 26 may be older than `engines` allows
       - run: npm ci
       - run: npm start
       - run: npm test

@@ -18,7 +18,8 @@ jobs:
       - uses: actions/setup-node@v7
         with:
           node-version: 26
-      - uses: actions/setup-go@v6
+          check-latest: true # the runner's own Node 26 may be older than `engines` allows
+      - uses: actions/setup-go@v7
         with:
           go-version: '1.27'
           check-latest: true # the binaries contain Go's TLS, so they need its latest fixes
@@ -26,7 +27,7 @@ jobs:
       - run: npm ci
       - run: npm run release -- --tag "$GITHUB_REF_NAME"
       # Before the tests, which install packages without a lock file.
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         with:
           name: release
           path: release
@@ -44,7 +45,7 @@ jobs:
       GH_TOKEN: ${{ github.token }}
       GH_REPO: ${{ github.repository }}
     steps:
-      - uses: actions/download-artifact@v7
+      - uses: actions/download-artifact@v8
         with:
           name: release
       - run: sha256sum --check SHA256SUMS
