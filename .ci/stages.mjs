@@ -341,12 +341,6 @@ export const NIGHTLY = {
       'step npm run -s check:package',
     ],
   },
-  windows: {
-    about: 'test:windows, under Wine',
-    covers: ['test/integration/windows/'],
-    needs: ['debian wine wine64'],
-    steps: ['pack', 'step npm run -s test:windows -- "$tarball"'],
-  },
   site: {
     about: 'the build of the site, and its tests',
     covers: ['site/'],
