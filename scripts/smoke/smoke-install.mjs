@@ -1,8 +1,7 @@
 // The part of the smoke test that runs the install commands of the README and the docs as they are written, in a fresh
-// clone of the last commit and in empty projects. MEMOIR_NEWEST_NODE is the path of a Node that the newest npm and pnpm
-// support. Without it, the commands run with the npm of this machine, and pnpm is left out.
+// clone of the last commit and in empty projects, with the newest npm and pnpm.
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { delimiter, dirname, join, resolve } from 'node:path';
+import { delimiter, join } from 'node:path';
 
 import { blockIn } from './smoke-tools.mjs';
 
@@ -17,33 +16,27 @@ function commandsIn(block) {
 export function checkInstalling(smoke) {
   const { root, elsewhere, program, check, run, expectOutput } = smoke;
   const [build, install] = commandsIn(blockIn('../README.md', 'To install it', 'sh'));
-  const node = process.env['MEMOIR_NEWEST_NODE'];
+  const pnpm = commandsIn(blockIn('reference/install.md', 'Then add it', 'sh')).find((line) =>
+    line.startsWith('pnpm '),
+  );
   const managers = join(elsewhere, 'managers');
-  const first = node ? [join(managers, 'node_modules/.bin'), dirname(resolve(node))] : [];
-  const env = { PATH: [...first, process.env['PATH']].join(delimiter) };
+  const env = { PATH: [join(managers, 'node_modules/.bin'), process.env['PATH']].join(delimiter) };
   const shell = (command, cwd) => run('sh', ['-c', command], cwd, env);
-  const installs = { npm: install };
-  if (node) {
-    installs.pnpm = commandsIn(blockIn('reference/install.md', 'Then add it', 'sh')).find((line) =>
-      line.startsWith('pnpm '),
-    );
-    check(`npm ${NEWEST.npm} and pnpm ${NEWEST.pnpm} install`, () => {
-      mkdirSync(managers);
-      // pnpm's install script puts its binary in place.
-      const manifest = { dependencies: NEWEST, allowScripts: { pnpm: true } };
-      writeFileSync(join(managers, 'package.json'), JSON.stringify(manifest));
-      run('npm', ['install', '--silent', '--no-audit', '--no-fund'], managers);
-      for (const [name, version] of Object.entries(NEWEST))
-        expectOutput(shell(`${name} --version`, elsewhere), version);
-    });
-  } else console.log('skip the newest npm and pnpm: set MEMOIR_NEWEST_NODE to the path of Node 26');
+  check(`npm ${NEWEST.npm} and pnpm ${NEWEST.pnpm} install`, () => {
+    mkdirSync(managers);
+    // pnpm's install script puts its binary in place.
+    const manifest = { dependencies: NEWEST, allowScripts: { pnpm: true } };
+    writeFileSync(join(managers, 'package.json'), JSON.stringify(manifest));
+    run('npm', ['install', '--silent', '--no-audit', '--no-fund'], managers);
+    for (const [name, version] of Object.entries(NEWEST)) expectOutput(shell(`${name} --version`, elsewhere), version);
+  });
 
   const clone = join(elsewhere, 'clone');
   check("the README's command builds the tarball in a fresh clone", () => {
     run('git', ['clone', '--quiet', root, clone], elsewhere);
     shell(build, clone);
   });
-  for (const [name, command] of Object.entries(installs)) {
+  for (const [name, command] of Object.entries({ npm: install, pnpm })) {
     check(`the documented command of ${name} installs the library and the command line`, () => {
       const project = join(elsewhere, `with-${name}`);
       mkdirSync(project);

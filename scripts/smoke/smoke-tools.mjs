@@ -9,10 +9,10 @@ export const TOOLS = [
   '@babel/preset-env@7.29.20',
   'esbuild@0.28.2',
   'bun@1.5.0',
-  'deno@2.9.6',
+  'deno@2.9.10',
   'fastify@5.12.10',
   'typescript@5.9.3',
-  'arktype@3.0.7',
+  'arktype@3.0.11',
 ];
 
 /** The first block of code in a language that follows a text in a page of the docs. */

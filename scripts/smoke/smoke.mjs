@@ -133,14 +133,14 @@ const STRICT = { strict: true, exactOptionalPropertyTypes: true, noUncheckedInde
 const CHECKERS = {
   'on Node': {
     module: 'nodenext',
-    lib: ['es2023', 'esnext.disposable'],
+    lib: ['esnext'],
     types: ['node'],
     typeRoots: [join(root, 'node_modules/@types')],
   },
   'in a bundle for browsers': {
     module: 'esnext',
     moduleResolution: 'bundler',
-    lib: ['es2023', 'esnext.disposable', 'dom', 'dom.iterable'],
+    lib: ['esnext', 'dom'],
     types: [],
   },
 };
@@ -229,7 +229,7 @@ function checkParts() {
 
 function checkTypes(where) {
   check(`its types check ${where}`, () => {
-    const compilerOptions = { target: 'es2022', declaration: true, ...STRICT, ...CHECKERS[where] };
+    const compilerOptions = { target: 'esnext', declaration: true, ...STRICT, ...CHECKERS[where] };
     write('tsconfig.json', JSON.stringify({ compilerOptions, files: ['consumer.ts', 'inferred.ts', 'readme.ts'] }));
     run(process.execPath, [join(root, 'node_modules/typescript/bin/tsc'), '-p', '.']);
   });
