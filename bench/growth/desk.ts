@@ -1,4 +1,6 @@
 // The tables and stores that most cases share: a help desk with one user and some tickets.
+import { DatabaseSync } from 'node:sqlite';
+
 import { createStore, event, openStore, table, type Transaction } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 import { queryOn } from 'memoir/query';
@@ -59,16 +61,7 @@ export async function reopened(write: (store: Awaited<ReturnType<typeof inFolder
   return inFolder(dir);
 }
 
-/** The types of Node 20 lack `node:sqlite`. */
-interface Sqlite {
-  readonly DatabaseSync: new (path: string) => {
-    exec(sql: string): void;
-    prepare(sql: string): { run(...values: unknown[]): unknown; all(...values: unknown[]): unknown[] };
-  };
-}
-
-export function newSqlite() {
-  const { DatabaseSync } = process.getBuiltinModule('node:sqlite') as Sqlite;
+export function newSqlite(): DatabaseSync {
   const db = new DatabaseSync(`${freshFolder()}/data.db`);
   db.exec('pragma synchronous = off');
   return db;

@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { buildGo, goVersions } from '../harness/go.js';
-import { RESULTS } from '../harness/launch.js';
+import { RESULTS, ROOT } from '../harness/launch.js';
 import { SQLITE } from '../harness/peer-titles.js';
 import { GO_HARNESS, HERE } from './places.js';
 import { writeRows } from './rows.js';
@@ -20,15 +20,12 @@ export function prepareMemdb(): Readonly<Record<string, string>> {
   return goVersions(GO_HARNESS, MEMDB_MODULES);
 }
 
-/** Installs better-sqlite3, and returns its version. Its native code is prebuilt, so it needs no install script. */
+/** Returns the version of better-sqlite3, which is a development dependency of the repository. */
 export function prepareSqlite(): Readonly<Record<string, string>> {
-  // Version 13 declares Node 22 in `engines`, and segfaults on 20.
-  if (Number.parseInt(process.versions.node, 10) < 22)
-    throw new Error(`${SQLITE} needs Node 22 or later, but this is ${process.version}`);
-  return { [SQLITE]: installedVersion(SQLITE) };
+  return { [SQLITE]: versionIn(join(ROOT, 'node_modules', SQLITE, 'package.json')) };
 }
 
-/** Installs SQLite and Emmett, and returns their versions. The first call compiles Emmett's driver. */
+/** Installs Emmett, and returns the versions of Emmett and SQLite. The first call compiles Emmett's driver. */
 export function prepareReplayPeers(): Readonly<Record<string, string>> {
   const versions = {
     ...prepareSqlite(),
@@ -45,10 +42,14 @@ export function prepareEmmett(): Readonly<Record<string, string>> {
   return { emmett: installedVersion('@event-driven-io/emmett'), ...prepareReplayPeers() };
 }
 
-/** Installs the peers if this package is missing. */
+/** Installs Emmett if this package is missing. */
 function installedVersion(name: string): string {
   const manifest = join(HERE, 'node_modules', name, 'package.json');
   if (!existsSync(manifest)) run('npm', ['ci', '--no-audit', '--no-fund', '--ignore-scripts'], HERE);
+  return versionIn(manifest);
+}
+
+function versionIn(manifest: string): string {
   return (JSON.parse(readFileSync(manifest, 'utf8')) as { version: string }).version;
 }
 

@@ -52,11 +52,7 @@ function report(figures: Figures): string {
 }
 
 export const tpcc: Group = {
-  prepare() {
-    const { sqlite } = process.versions;
-    if (sqlite === undefined) throw new Error(`this benchmark needs node:sqlite, which Node ${process.version} lacks`);
-    return { 'node:sqlite': sqlite };
-  },
+  prepare: () => ({ 'node:sqlite': process.versions['sqlite']! }),
   measure(round, smoke) {
     // All rounds run the same transactions. With fewer than these, a folder may get no snapshot.
     const common = { rows: smoke ? 300 : 20_000, heap: 4096, smoke, checksTables: round === 1 };

@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
 import { setImmediate } from 'node:timers/promises';
 
 import { columnsOf, DISTRICTS, INFO_FIELDS, NAMES, schemas, tables, w, type Name, type Rows } from './tables.js';
@@ -15,15 +16,6 @@ import {
   type Database,
   type Inputs,
 } from './workload.js';
-
-/** The types of Node 20 lack `node:sqlite`. */
-interface Sqlite {
-  readonly DatabaseSync: new (path: string) => {
-    exec(sql: string): void;
-    prepare(sql: string): unknown;
-    close(): void;
-  };
-}
 
 interface Statement<R> {
   run(...values: unknown[]): void;
@@ -53,7 +45,6 @@ function createTable(name: Name): string {
 
 /** SQLite with a synced write-ahead log, and a cache that holds all pages. */
 export function openSqlite(dir: string | undefined): Database {
-  const { DatabaseSync } = process.getBuiltinModule('node:sqlite') as Sqlite;
   const db = new DatabaseSync(dir === undefined ? ':memory:' : join(dir, 'db'));
   db.exec('pragma journal_mode=wal; pragma synchronous=full; pragma cache_size=-262144; pragma temp_store=memory');
   for (const name of NAMES) db.exec(createTable(name));

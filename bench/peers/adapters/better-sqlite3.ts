@@ -1,5 +1,4 @@
 import { createRequire } from 'node:module';
-import { resolve } from 'node:path';
 
 import { mix, type Peer, type PeerKind, type Reader, type Seen, type Update } from '../peer.js';
 import type { Row } from '../rows.js';
@@ -18,10 +17,9 @@ export interface Database {
   close(): unknown;
 }
 
-/** The package is installed only in bench/peers, so the compiler does not find its types. */
+/** The package has no types. It is loaded on demand, so that the processes of other peers do not load it. */
 export function openSqlite(path: string): Database {
-  const loadPeer = createRequire(resolve('bench/peers/package.json'));
-  return new (loadPeer('better-sqlite3') as new (path: string) => Database)(path);
+  return new (createRequire(import.meta.url)('better-sqlite3') as new (path: string) => Database)(path);
 }
 
 /** SQLite in memory, without syncs. Rows are converted to objects, but tags remain JSON strings. */
