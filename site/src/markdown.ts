@@ -19,7 +19,8 @@ export function textOf({ children }: Token): string {
 export function linksIn(tokens: readonly Token[]): string[] {
   return tokens
     .flatMap(({ children }) => children ?? [])
-    .flatMap((token) => token.attrGet('href') ?? token.attrGet('src') ?? []);
+    .flatMap((token) => token.attrGet('href') ?? token.attrGet('src') ?? [])
+    .map(String);
 }
 
 /** Gives each cell of a table the heading of its column, which a narrow screen shows above the cell. */

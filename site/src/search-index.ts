@@ -52,7 +52,7 @@ function sectionsOf(markdown: string): Section[] {
   let current: Section | undefined;
   let path: { tag: string; title: string }[] = [];
   for (const [at, token] of tokens.entries()) {
-    const anchor = token.attrGet('id');
+    const anchor = token.attrGet('id')?.toString();
     if (token.type === 'heading_open') {
       path = [
         ...path.filter(({ tag }) => tag < token.tag),
@@ -61,7 +61,7 @@ function sectionsOf(markdown: string): Section[] {
       heading = { anchor: anchor!, titles: path.map(({ title }) => title), text: '' };
       current = heading;
       sections.push(current);
-    } else if (anchor !== null) {
+    } else if (anchor !== undefined) {
       current = { anchor, titles: [...(heading?.titles ?? []), titleOf(textOf(tokens[at + 2]!))], text: '' };
       sections.push(current);
     } else if (token.type === 'tr_close') current = heading;
