@@ -361,8 +361,11 @@ export const NIGHTLY = {
   kafka: {
     about: "the Kafka recipe, on a broker and Debezium's JDBC sink from Maven Central",
     covers: ['test/integration/kafka/'],
-    needs: ['debian default-jre-headless maven kcat postgresql'],
-    steps: [suite('tests', ['kafka'])('test/integration/kafka/')],
+    needs: ['debian kcat postgresql', 'conda java-25 openjdk=25 maven'],
+    steps: [
+      'PATH=$PATH:$TOOLS/java-25/bin', // for a machine without Java or Maven; Debian 12 has only Java 17
+      suite('tests', ['kafka'])('test/integration/kafka/'),
+    ],
   },
   databases: {
     about: 'the scenarios and the fault tests on etcd 3.7 and NATS 2.15, which it builds from their Go modules',

@@ -24,7 +24,7 @@ interface Built {
 
 /** Before the tests of a file, bundles the application with the page's store, and its publisher for each table. */
 export function buildRecipe(tables: readonly (keyof Rows)[]): Built {
-  // Within this package, so that the program finds the client.
+  // Within the repository, so that the program finds the client.
   const dir = join(import.meta.dirname, '.compiled', crypto.randomUUID());
   const save = (name: string, text: string) => writeFileSync(join(dir, name), text);
   beforeAll(async () => {
@@ -40,7 +40,8 @@ export function buildRecipe(tables: readonly (keyof Rows)[]): Built {
       'serveWrites(store);',
     ];
     save('main.ts', main.join('\n'));
-    const files = { entryPoints: [join(dir, 'main.ts')], outdir: dir };
+    // Without `ignoreAnnotations`, the repository's `sideEffects: false` would drop the publishers.
+    const files = { entryPoints: [join(dir, 'main.ts')], outdir: dir, ignoreAnnotations: true };
     await build({ ...files, bundle: true, packages: 'external', platform: 'node', format: 'esm' });
   });
   afterAll(() => rmSync(dir, { recursive: true, force: true }));

@@ -6,11 +6,25 @@
   <artifactId>sink-test</artifactId>
   <version>0</version>
   <packaging>pom</packaging>
+  <properties>
+    <!-- The latest patch of the Hibernate that Debezium uses. -->
+    <hibernate.version>7.2.19.Final</hibernate.version>
+  </properties>
   <dependencies>
+    <dependency>
+      <groupId>org.hibernate.orm</groupId>
+      <artifactId>hibernate-core</artifactId>
+      <version>${hibernate.version}</version>
+    </dependency>
+    <dependency>
+      <groupId>org.hibernate.orm</groupId>
+      <artifactId>hibernate-agroal</artifactId>
+      <version>${hibernate.version}</version>
+    </dependency>
     <dependency>
       <groupId>io.debezium</groupId>
       <artifactId>debezium-connector-jdbc</artifactId>
-      <version>3.3.1.Final</version>
+      <version>3.6.0.Final</version>
     </dependency>
   </dependencies>
 </project>
