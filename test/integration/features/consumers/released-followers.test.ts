@@ -6,9 +6,12 @@ import { describe, expect, it } from 'vitest';
 import { openStore, table, type LogPlan } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
-import { definitions, type SavedMedium } from '../../../compatibility/golden/generators/releases/make-followers.js';
+import {
+  definitions,
+  restoredMedium,
+  type SavedMedium,
+} from '../../../compatibility/golden/generators/releases/make-followers.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
-import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { root } from '../../../support/repository/repository.js';
 import { subscribe } from '../../../support/stores/subscribers.js';
 
@@ -21,11 +24,7 @@ const logs: Record<string, () => LogPlan> = {
     return fileLog({ dir, isCopy: false });
   },
   'a shared log'() {
-    const { blocks, values } = JSON.parse(readFileSync(join(golden, 'shared-log.json'), 'utf8')) as SavedMedium;
-    const bytesOf = (text: string) => Uint8Array.from(Buffer.from(text, 'base64'));
-    const medium = new BlockMedium();
-    for (const [index, text] of blocks) medium.append(index, bytesOf(text));
-    for (const [name, text] of values) medium.values.set(name, bytesOf(text));
+    const medium = restoredMedium(JSON.parse(readFileSync(join(golden, 'shared-log.json'), 'utf8')) as SavedMedium);
     return sharedLog(() => Promise.resolve(medium.open()), { name: 'shop', writers: 'many' });
   },
 };

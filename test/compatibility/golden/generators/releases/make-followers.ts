@@ -45,6 +45,19 @@ async function write(memoir: typeof Index, log: Index.LogPlan): Promise<void> {
 const inBase64 = <K>(map: ReadonlyMap<K, Uint8Array>) =>
   Array.from(map, ([key, bytes]) => [key, Buffer.from(bytes).toString('base64')] as const);
 
+export const savedMedium = ({ blocks, values }: BlockMedium): SavedMedium => ({
+  blocks: inBase64(blocks),
+  values: inBase64(values),
+});
+
+export function restoredMedium({ blocks, values }: SavedMedium): BlockMedium {
+  const bytesOf = (text: string) => Uint8Array.from(Buffer.from(text, 'base64'));
+  const medium = new BlockMedium();
+  for (const [index, text] of blocks) medium.append(index, bytesOf(text));
+  for (const [name, text] of values) medium.values.set(name, bytesOf(text));
+  return medium;
+}
+
 if (process.argv[1] === import.meta.filename) {
   const [folder, checkout] = process.argv.slice(2) as [string, string];
   const memoir = (await import(join(checkout, 'dist/index.js'))) as typeof Index;
@@ -58,6 +71,5 @@ if (process.argv[1] === import.meta.filename) {
     memoir,
     sharedLog(() => Promise.resolve(medium.open()), { name: 'shop', writers: 'many' }),
   );
-  const saved: SavedMedium = { blocks: inBase64(medium.blocks), values: inBase64(medium.values) };
-  writeFileSync(join(folder, 'shared-log.json'), `${JSON.stringify(saved, undefined, 2)}\n`);
+  writeFileSync(join(folder, 'shared-log.json'), `${JSON.stringify(savedMedium(medium), undefined, 2)}\n`);
 }

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { inspect } from 'node:util';
 
 import * as t from 'io-ts';
-import { createStore, date, openStore, projection, table, valueProjection, type ByteCodec } from 'memoir';
+import { createStore, date, openStore, projection, table, valueProjection, type ByteCodec, type LogPlan } from 'memoir';
 import { commandOn } from 'memoir/commands';
 import { count, groupBy, sum } from 'memoir/folds';
 import { createFsm } from 'memoir/fsm';
@@ -70,16 +70,13 @@ export const definitions = {
 } as const;
 
 /** Opens a folder of any kind. */
-export async function openFolder(dir: string, codec: ByteCodec, log: Partial<FileLogOptions> = {}, keep = 100) {
+export const openFolder = (dir: string, codec: ByteCodec, log: Partial<FileLogOptions> = {}, keep = 100) =>
+  openLog(fileLog({ dir, codec, ...log }), keep);
+
+export async function openLog(log: LogPlan, keep = 100) {
   let now = 1_700_000_000_000;
   const clock = (): number => (now += 1000);
-  return openStore({
-    ...definitions,
-    clock,
-    keep: { batches: keep },
-    retain: 'all',
-    log: fileLog({ dir, codec, ...log }),
-  });
+  return openStore({ ...definitions, clock, keep: { batches: keep }, retain: 'all', log });
 }
 type Stored = Awaited<ReturnType<typeof openFolder>>;
 
