@@ -31,6 +31,9 @@ const EXAMPLES = [
   'cluster/main',
 ];
 
+/** Packages that a page imports, but that this repository does not install. They get no types. */
+const MISSING_PACKAGES = ['cloudevents'];
+
 const folder = suiteFolder();
 const read = (path: string) => readFileSync(join(folder, path), 'utf8');
 const write = (path: string, text: string) => writeFileSync(join(folder, path), text);
@@ -81,7 +84,9 @@ beforeAll(() => {
 
   const { compilerOptions, exclude } = JSON.parse(read('tsconfig.json')) as Record<string, object>;
   const options = { ...compilerOptions, paths: {}, noUnusedLocals: false, noUnusedParameters: false };
-  write('tsconfig.json', JSON.stringify({ compilerOptions: options, include: ['block-*.ts', 'examples'], exclude }));
+  write('missing.d.ts', MISSING_PACKAGES.map((name) => `declare module '${name}';\n`).join(''));
+  const include = ['block-*.ts', 'missing.d.ts', 'examples'];
+  write('tsconfig.json', JSON.stringify({ compilerOptions: options, include, exclude }));
 });
 
 it('needs each edit, and finds its step in the changelog', () => {

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 
 import { root } from '../../support/repository/repository.js';
 
-export const PREVIOUS_COMMIT = 'e1a272379';
+export const PREVIOUS_COMMIT = '1f6edc7e7';
 
 const [, newestEntry] = readFileSync(join(root, 'CHANGELOG.md'), 'utf8').split(/^## /m);
 
@@ -24,24 +24,4 @@ export interface Edit {
   readonly to: string;
 }
 
-export const EDITS: readonly Edit[] = [
-  { step: 'Remove these options', from: /\bedition: 2027(\.1)?( as const)?,? */g, to: '' },
-  {
-    step: "`ignoreWarnings: ['projection']`",
-    path: 'examples/bank/incident.ts',
-    from: 'merge(fork, { events: true,',
-    to: "merge(fork, { events: true, ignoreWarnings: ['projection'],",
-  },
-  {
-    step: 'Remove `allowIncomplete`',
-    path: 'examples/recipes/attachments.ts',
-    from: 'allowIncomplete: true',
-    to: "keep: ['attachments.id', 'all:meta']",
-  },
-  {
-    step: 'Stop reading `isComplete`',
-    path: 'docs/history/erasure.md',
-    from: 'receipt.isComplete',
-    to: 'receipt.kept.length === 0',
-  },
-];
+export const EDITS: readonly Edit[] = [];

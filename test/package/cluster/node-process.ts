@@ -7,7 +7,7 @@ import { RemoteNode, type Report } from './remote-node.js';
 
 export type { Ending, Report } from './remote-node.js';
 
-export interface Version extends Pick<Order, 'firstOptions'> {
+export interface Version {
   /** Only the project `mixed` installs the previous release. */
   readonly memoir: 'current' | 'previous';
 }
@@ -15,8 +15,8 @@ export interface Version extends Pick<Order, 'firstOptions'> {
 /** Runs program.ts. */
 export class NodeProcess extends RemoteNode<Calls> {
   constructor(order: Order, onReport: (report: Report) => void, version?: Version) {
-    const { memoir = 'current', firstOptions } = version ?? {};
+    const { memoir = 'current' } = version ?? {};
     const program = join(inject('installed'), memoir === 'current' ? '.' : memoir, 'program.js');
-    super(program, { ...order, firstOptions }, onReport);
+    super(program, order, onReport);
   }
 }

@@ -21,8 +21,6 @@ export interface Order {
   readonly raft: Omit<RaftOptions, 'dir'>;
   readonly activation?: 'manual';
   readonly onDivergence?: 'continue' | 'stop' | undefined;
-  /** Further options of the first release, such as those that only the previous version of memoir takes. */
-  readonly firstOptions?: object | undefined;
   /** Parks the timers of jobs whose ids begin with `broken`. The error of c differs. */
   readonly parksTimers?: boolean | undefined;
   readonly dir: string;
@@ -38,7 +36,6 @@ const {
   port,
   inbox,
   onDivergence,
-  firstOptions,
   parksTimers,
   activation = 'automatic',
 } = JSON.parse(process.argv[2]!) as Order;
@@ -52,7 +49,6 @@ const parking = () =>
 const [newest, previous] = releases.map((number) => ({
   ...([v1, v2, v3][number! - 1] as unknown as typeof v2),
   effects: [effects({ name: 'inbox', events, on })],
-  ...(number === 1 && firstOptions),
   ...((parksTimers === true && { projections: [parking()] }) as object),
 }));
 

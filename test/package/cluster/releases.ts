@@ -8,7 +8,7 @@ export const events = { Due: event(t.strict({ id: t.string }), { personal: [] })
 
 const TIMER_MS = 400;
 const job = { id: t.string, runs: t.number };
-const notes = table(t.intersection([t.type(job), t.partial({ label: t.string })]), { primaryKey: 'id' });
+const notes = table(t.strict(job), { primaryKey: 'id' });
 const onNotes = commandOn({ notes }, events);
 
 /** A process that changes this diverges from the others. */
@@ -29,15 +29,6 @@ export const noteCommands = {
     (tx, id) => {
       tx.notes.put({ id, runs: 1 });
       throw new Rejection('Unwanted', `${id} is not wanted`);
-    },
-    forAll,
-  ),
-  /** Its patch is refused, except in an entry of 0.12 without an edition. */
-  unlabel: onNotes(
-    t.string,
-    (tx, id) => {
-      tx.notes.put({ id, runs: 1, label: 'new' });
-      tx.notes.update(id, { label: undefined });
     },
     forAll,
   ),

@@ -8,10 +8,8 @@ import type { Version } from '../../../package/cluster/node-process.js';
 import type { Order } from '../../../package/cluster/program.js';
 import { Writers } from '../../../package/cluster/writers.js';
 
-const FIRST_OPTIONS = [
-  { name: 'without an edition', firstOptions: {} },
-  { name: 'with the edition 2027.1', firstOptions: { edition: 2027.1 } },
-] as const;
+const OLD: Version = { memoir: 'previous' };
+const NEW: Version = { memoir: 'current' };
 
 /** Restarts a node, and checks that it runs the raftd of its own version. */
 async function deploy(cluster: Cluster, id: string, version: Version, releases: Order['releases']): Promise<void> {
@@ -51,27 +49,15 @@ async function writeUntilSnapshots(cluster: Cluster): Promise<void> {
   });
 }
 
-it.each(FIRST_OPTIONS)('upgrades a cluster of 0.12 $name node by node, under writes', async ({ firstOptions }) => {
-  const old: Version = { memoir: 'previous', firstOptions };
-  const cluster = await Cluster.found({ version: old });
+it('upgrades a cluster of 0.13 node by node to a new release, under writes', async () => {
+  const cluster = await Cluster.found({ version: OLD });
   const first = await cluster.node('a').call('add', 'first', 60_000);
   const writers = new Writers(cluster);
-  const unlabelled: string[] = [];
-  /** Sends each node a command whose outcome depends on the rules of its entry. */
-  async function expectRules(isAccepted: boolean): Promise<void> {
-    for (const node of cluster.nodes.values()) {
-      const id = `unlabelled ${unlabelled.length}`;
-      const running = node.call('run', 'unlabel', id);
-      if (isAccepted) await running.then(() => unlabelled.push(id));
-      else await expect(running).rejects.toThrow('undefined');
-    }
-  }
   async function step(action: () => Promise<void>): Promise<void> {
     await writers.during(action);
-    await expectRules(!('edition' in firstOptions));
     await expectNoAlarm(cluster);
   }
-  const upgrade = (id: string) => deploy(cluster, id, { memoir: 'current', firstOptions }, [2, 1]);
+  const upgrade = (id: string) => deploy(cluster, id, NEW, [2, 1]);
   const lead = (id: string) => step(() => cluster.elect(id).then(() => writeUntilSnapshots(cluster)));
 
   // Each version leads both as the minority and as the majority.
@@ -82,23 +68,18 @@ it.each(FIRST_OPTIONS)('upgrades a cluster of 0.12 $name node by node, under wri
   }
   await untilAgreeing(cluster, FOUNDERS);
 
-  // Until the activation, a node can return to 0.12, which opens the folders of a leader of the new version.
-  await step(() => deploy(cluster, 'a', old, [1]));
+  // A node can return to 0.13, which opens the folders of a leader of the new version.
+  await step(() => deploy(cluster, 'a', OLD, [1]));
   await lead('a');
   await step(() => upgrade('a'));
 
   await writers.during(() => upgrade('c').then(() => cluster.untilActive(2)));
-  await expectRules(false);
   await cluster.node('c').call('add', 'last', 60_000);
   await writers.stop();
 
   const jobs = await writers.checkRows();
   // Each release gives its jobs another weight.
   expect(new Set(jobs.map(({ weight }) => weight))).toEqual(new Set([1, 2]));
-  const { notes } = await cluster.node('a').call('rows');
-  expect(new Set(notes.filter(({ id }) => id.startsWith('unlabelled')))).toEqual(
-    new Set(unlabelled.map((id) => ({ id, runs: 1 }))),
-  );
   const arrived = () => new Set(readFileSync(cluster.inbox, 'utf8').trimEnd().split('\n'));
   await until(() => expect(arrived()).toEqual(new Set(jobs.map(({ id }) => id))));
   for (const node of cluster.nodes.values())
@@ -106,23 +87,19 @@ it.each(FIRST_OPTIONS)('upgrades a cluster of 0.12 $name node by node, under wri
   expect(await cluster.hashes()).toHaveLength(1);
   await untilAgreeing(cluster, FOUNDERS);
   await expectNoAlarm(cluster);
-
-  await cluster.stop('c', 'SIGTERM');
-  await expect(cluster.start('c', [2, 1], old)).rejects.toThrow('SchemaIncompatible');
 });
 
-it.each(FIRST_OPTIONS)('refuses a node of 0.12 $name that lacks `previous`, and keeps its data', async (options) => {
-  const { firstOptions } = options;
-  const cluster = await Cluster.found({ version: { memoir: 'previous', firstOptions } });
-  await cluster.node('a').call('increment', 'counter');
-  await cluster.stop('a', 'SIGTERM');
-  for (const release of [1, 2]) {
-    const refused = cluster.start('a', [release]);
-    await expect(refused).rejects.toThrow('SchemaIncompatible');
-    await expect(refused).rejects.toThrow(/MemoirError: .*previous/);
+it('upgrades a cluster of 0.13 without a new release, and rolls it back, under writes', async () => {
+  const cluster = await Cluster.found({ version: OLD });
+  const writers = new Writers(cluster);
+  for (const version of [NEW, OLD]) {
+    for (const id of FOUNDERS) await writers.during(() => deploy(cluster, id, version, [1]));
+    await writers.during(() => writeUntilSnapshots(cluster));
+    await untilAgreeing(cluster, FOUNDERS);
   }
+  await writers.stop();
 
-  await cluster.start('a', [2, 1], { memoir: 'current', firstOptions });
-  expect(await cluster.node('a').call('increment', 'counter')).toBe(2);
+  await writers.checkRows();
   expect(await cluster.hashes()).toHaveLength(1);
+  await expectNoAlarm(cluster);
 });

@@ -8,11 +8,11 @@ import { Machine } from '../../../package/cluster/deploys/machine.js';
 import { createContainers, PATIENTLY } from '../../../package/cluster/starter/container.js';
 import { Load, sorted, tasksOf } from '../../../package/cluster/starter/load.js';
 import { podSpecs } from '../../../package/cluster/starter/manifests.js';
-import { edit, prepareDeploy, shell, YAML } from '../../../package/cluster/starter/project.js';
+import { prepareDeploy, shell, YAML } from '../../../package/cluster/starter/project.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { fromChangelog } from '../upgrade-steps.js';
 
-const [OLD_TARBALL, NEW_TARBALL] = ['memoir-0.12.0.tgz', 'memoir-0.13.0.tgz'];
+const [OLD_TARBALL, NEW_TARBALL] = ['memoir-0.13.0.tgz', 'memoir-0.14.0.tgz'];
 
 async function createProject(project: string, flags: string): Promise<void> {
   mkdirSync(project);
@@ -22,16 +22,15 @@ async function createProject(project: string, flags: string): Promise<void> {
 }
 
 /** Copies a project, whose processes keep running, and does the steps that both starters share. */
-async function upgradeCopy(old: string, project: string, schema: string): Promise<void> {
+async function upgradeCopy(old: string, project: string): Promise<void> {
   cpSync(old, project, { recursive: true, verbatimSymlinks: true });
   copyFileSync(inject('tarball'), join(project, NEW_TARBALL));
   await shell(fromChangelog(`npm install ./${NEW_TARBALL}`), project);
   rmSync(join(project, OLD_TARBALL));
   expect(readFileSync(join(project, 'package-lock.json'), 'utf8')).not.toContain(OLD_TARBALL);
-  edit(join(project, fromChangelog(schema)), fromChangelog('export const edition = 2027.1;'), '');
 }
 
-it("upgrades the single server by a deploy of 0.12's supervisor, and fails no request", async () => {
+it("upgrades the single server by a deploy of 0.13's supervisor, and fails no request", async () => {
   const machine = await Machine.create(testFolder());
   onTestFinished(() => machine.stop());
   const { clients } = machine;
@@ -41,7 +40,7 @@ it("upgrades the single server by a deploy of 0.12's supervisor, and fails no re
   for (let i = 0; i < 50; i++) await clients.add();
   await shell('npx --no-install memoir backup ../data ../backup', machine.pathOf('old'));
 
-  await upgradeCopy(machine.pathOf('old'), machine.pathOf('new'), 'server/schema.ts');
+  await upgradeCopy(machine.pathOf('old'), machine.pathOf('new'));
   await shell('npm run typecheck && npm test', machine.pathOf('new'));
   clients.start('/openapi.json');
   await clients.moreWrites();
@@ -84,12 +83,8 @@ it('upgrades the cluster node by node under load, and fails no command', async (
   await load.laterTask();
   await shell(`npx --no-install memoir backup ${nodes[0]!.volume}/state ../backup`, old);
 
-  await upgradeCopy(old, project, 'server/definitions/schema.ts');
+  await upgradeCopy(old, project);
   await shell(fromChangelog('npx --no-install memoir-raftd build'), project);
-  await shell(fromChangelog('npm run freeze'), project);
-  const imported = "(await importFile(folder, 'schema.ts')) as typeof Schema";
-  const withoutEdition = fromChangelog(`const { edition: _, ...schema } = ${imported} & { edition?: number };`);
-  edit(join(project, fromChangelog('server/releases.ts')), `const schema = ${imported};`, withoutEdition);
   await shell('npm run typecheck && npm test', project);
   for (const [i, node] of [...nodes.entries()].toReversed()) {
     expect(await node.status()).toMatchObject({ release: 1 });
@@ -98,9 +93,8 @@ it('upgrades the cluster node by node under load, and fails no command', async (
     await node.whenReady();
     await load.laterTask();
   }
-  for (const node of nodes) await expect.poll(() => node.status(), PATIENTLY).toMatchObject({ release: 2 });
-  const status = fromChangelog('memoir cluster DIR status').replace('DIR', `${nodes[0]!.volume}/state`);
-  expect(await shell(`npx --no-install ${status}`, project)).toMatch(/release:? +2/i);
+  const status = `memoir cluster ${nodes[0]!.volume}/state status`;
+  expect(await shell(`npx --no-install ${status}`, project)).toMatch(/release:? +1/i);
   await load.laterTask();
   await load.stop();
 
