@@ -49,10 +49,8 @@ export class SnapshotLayout {
     const { tables, events } = this.schema;
     const rows = tables.map(({ name }, i) => rowSchema(name, this.coders[i]!));
     const state = events === undefined ? STATE : { ...STATE, fields: [...STATE.fields, STREAMS] };
-    const isFormat1 = this.format === 1;
-    const fields = isFormat1 ? this.batches.fieldsInFormat1 : this.batches.fields;
-    const batch = { type: 'record', name: 'memoir.Batch', fields };
-    return JSON.stringify([state, ...rows, batch, ...(isFormat1 ? [] : [ID]), FOOTER]);
+    const batch = { type: 'record', name: 'memoir.Batch', fields: this.batches.fields };
+    return JSON.stringify([state, ...rows, batch, ID, FOOTER]);
   }
 
   /** The other fields of the header. */

@@ -50,7 +50,7 @@ describe('event streams in `streamsAsState`', () => {
     // An entry in format 1, since the current rules are a setting, too.
     const data = nodes[0]!.encode('pay', { id: 'a', cents: 1 }).with(0, 1);
     for (const node of nodes) node.apply({ index: 1, term: 1, data });
-    expect(formatOf(await snapshotOf(nodes[0]!))).toBe('1');
+    expect(formatOf(await snapshotOf(nodes[0]!))).toBe('2');
     expect((await restoredFrom(nodes[0]!, payingMachine())).stateHash()).toBe(nodes[1]!.stateHash());
 
     const error = errorOf(() => setUp(nodes));
