@@ -61,17 +61,7 @@ it('takes projectionPast from the definitions, and ignores exports that only hav
   await expectSuccess(dir, path, [['rows', 'tasks'], ['plan'], ['undo', '3']]);
 });
 
-it.each([
-  ['edition', 'export const edition = 2027.1;'],
-  ['updateCopy', "export const updateCopy = 'shallow';"],
-  ['privateFolders', 'export const privateFolders = false;'],
-  ['requireRetain', 'export default { requireRetain: true };'],
-])('refuses definitions that export %s', async (name, text) => {
-  const { code, err } = await memoir('schema', '--table', 'tasks', '--definitions', moduleWith(text));
-  expect([code, err]).toEqual([2, expect.stringContaining(`exports "${name}", which is not an option: remove it`)]);
-});
-
-it.each(['0.12.0', '0.9.3'])('refuses a program with memoir %s', async (version) => {
+it.each(['0.13.0', '0.9.3'])('refuses a program with memoir %s', async (version) => {
   const { code, err } = await memoir('schema', '--table', 'tasks', '--definitions', programWith(version));
   expect([code, err]).toEqual([2, expect.stringContaining(`uses memoir ${version}, which is older than this command`)]);
 });

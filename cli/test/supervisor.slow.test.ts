@@ -1,13 +1,12 @@
 // `memoir supervise` and `memoir deploy`, with fake servers. test/package/cluster/deploys.test.ts has real ones.
 import { once } from 'node:events';
 import { existsSync, statSync } from 'node:fs';
-import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { openStore } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 import { sessionTables } from 'memoir/server';
-import { beforeEach, expect, it, onTestFinished } from 'vitest';
+import { beforeEach, expect, it } from 'vitest';
 
 import {
   createRealRelease,
@@ -81,13 +80,6 @@ it('gives the server and the plan its memory flags and variables, and can cancel
   await expectEnd(planning, 1, 'The plan was cancelled');
   await expectEnd(run('new', `${DEPLOY} --require-safe`), 2, 'needs the plan');
   expect(await serving()).toMatchObject({ name: 'old' });
-});
-
-it('tells a command of 0.12 that it runs the whole plan', async () => {
-  const socket = connect(pathOf('deploy.sock'));
-  onTestFinished(() => void socket.destroy());
-  const [line] = (await once(socket, 'data')) as [Buffer];
-  expect(JSON.parse(String(line))).toEqual({ kind: 'accepted', runsPlan: true, comparesProjections: true });
 });
 
 it('cancels a deploy whose command loses its parent, in the warm-up or while Node starts', async () => {

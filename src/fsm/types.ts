@@ -81,8 +81,8 @@ export interface SetupOptions {
   /** The time of the entries, in ms since 1970. Default: the current time. */
   readonly at?: number;
   /**
-   * Begins with an entry that switches a state of memoir 0.12 or earlier to the current rules, for good. Propose it
-   * after all machines are upgraded, since older ones cannot apply it. Default: false.
+   * Begins with an entry that switches a state of memoir 0.12 or earlier to the current rules, for good.
+   * Default: false.
    */
   readonly upgrade?: boolean;
   /**

@@ -162,8 +162,6 @@ export interface StoreSetup {
   readonly adoptStopped: (projected: object, failure: MemoirError | undefined) => void;
   /** See `ErasedLineages.has`. */
   readonly isInErasedLineage: (batch: Position) => boolean;
-  /** A replica of another copy of memoir may ask for the erased values only if it finds this. */
-  readonly erasures: 'handled';
   /** Throws if a mirror needs the option `environment`, and the store lacks it. */
   readonly checkEnvironment: () => void;
   /** Only for a node's store: true once it runs another state machine, so that this setup is out of date. */

@@ -66,26 +66,6 @@ const NAMES = ['tables', 'events', 'commands', 'projections', 'migrate', 'projec
 const NAMES_TO_WRITE = ['upgrades', 'limits', 'rowBytesMax'] as const;
 /** The other options that decide how a release opens a log, and whether it can fire its timers. */
 const NAMES_TO_PLAN = ['drop', 'retired', 'effects', 'streamsAsState', 'repeats'] as const;
-/** Exports that look like options, but that no store takes. Other unknown exports belong to the program. */
-const UNKNOWN_OPTIONS = [
-  'edition',
-  'updateCopy',
-  'freezeRows',
-  'readOnlyDates',
-  'undefinedInPatch',
-  'evenEmpty',
-  'erasures',
-  'hideErased',
-  'incrementalErasure',
-  'privateFolders',
-  'requireStableRows',
-  'requireFreshProjections',
-  'requireRetain',
-  'requireEnvironment',
-  'requireSubscriptionEnvironment',
-  'requireDropList',
-  'requirePersonal',
-];
 
 /** The definitions that a module of the program exports, with its copy of memoir. */
 export interface Program {
@@ -115,7 +95,6 @@ export async function loadDefinitions(path: string): Promise<Program> {
       `${path} exports no "tables": export what the program passes to openStore, that is tables and, if it has them, ` +
         'events, commands, projections, migrate, upgrades, drop and limits',
     );
-  refuseUnknownOptions(path, exported);
   const pick = (names: readonly string[]): object =>
     Object.fromEntries(names.filter((name) => exported[name] !== undefined).map((name) => [name, exported[name]]));
   const definitions = pick(NAMES) as Definitions;
@@ -139,12 +118,6 @@ export async function loadDefinitions(path: string): Promise<Program> {
     builds: pick(exported['rebuild'] === 'online' ? ['skipBackfill', 'rebuild'] : ['skipBackfill']),
     ...pick(['commands', 'rebuildBytesMax']),
   };
-}
-
-/** An object or a function with such a name is not an option, but perhaps a table. */
-function refuseUnknownOptions(path: string, exported: Readonly<Record<string, unknown>>): void {
-  const name = UNKNOWN_OPTIONS.find((one) => ['boolean', 'number', 'string'].includes(typeof exported[one]));
-  if (name !== undefined) throw new Failure(EXIT.usage, `${path} exports "${name}", which is not an option: remove it`);
 }
 
 /** An older copy has other defaults, so the command would not read the data as the program does. */

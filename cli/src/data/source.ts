@@ -49,7 +49,7 @@ interface BatchOptions {
   /** Default: the oldest batch. */
   readonly from?: number;
   readonly follow?: boolean;
-  /** Leaves out the changes of other tables, if the program's version of memoir can. */
+  /** Leaves out the changes of other tables. */
   readonly tables?: ReadRestrictions['onlyTables'];
 }
 

@@ -11,8 +11,7 @@ import { EXIT, Failure, type ExitCode } from '../failure.js';
 import type { DeployRequest, Supervisor } from './supervisor.js';
 
 export type DeployMessage =
-  // Without these two fields, a command may run the plan itself, and send only its release's path.
-  | { readonly kind: 'accepted'; readonly runsPlan: true; readonly comparesProjections: true }
+  | { readonly kind: 'accepted' }
   | { readonly kind: 'progress'; readonly text: string }
   | { readonly kind: 'failed'; readonly text: string; readonly exitCode?: ExitCode }
   | { readonly kind: 'deployed' };
@@ -44,7 +43,7 @@ async function runDeploy(socket: Socket, supervisor: Supervisor): Promise<void> 
   const cancelled = new AbortController();
   socket.on('end', () => cancelled.abort()).on('close', () => cancelled.abort());
   const lines = createInterface(socket).on('error', () => {});
-  socket.write(lineOf({ kind: 'accepted', runsPlan: true, comparesProjections: true }));
+  socket.write(lineOf({ kind: 'accepted' }));
   const line = await new Promise<string | void>((resolve) => {
     lines.once('line', resolve);
     cancelled.signal.addEventListener('abort', () => resolve());

@@ -60,11 +60,4 @@ const server = createServer((request, response) => {
 answerPings(() => existsSync('rewrites'));
 await once(server.listen(0, '127.0.0.1'), 'listening');
 const { port } = server.address() as AddressInfo;
-await tellSupervisor({
-  kind: 'listening',
-  port,
-  lineage: undefined,
-  isDownloaded: false,
-  answersPings: true,
-  marksRefusals: true,
-});
+await tellSupervisor({ kind: 'listening', port, lineage: undefined, isDownloaded: false });

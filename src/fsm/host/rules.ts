@@ -3,5 +3,5 @@
 /** Has write sets, the checksum of a release, and the retry of a timer. */
 export const WRITE_SET_RULES = 2;
 
-/** The newest version. Members report it to the leader, which may refuse a call that needs a newer one. */
+/** The newest version. A node halts at an activation that needs a newer one. */
 export const RULES = 3;

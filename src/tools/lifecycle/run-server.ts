@@ -165,14 +165,7 @@ class ServerProcess<L extends ServerBackup> {
       const ownPort = await server.listen(LOOPBACK, 0);
       const origin = this.#log?.origin();
       const isDownloaded = origin === 'handover' || origin === 'restore';
-      await tellSupervisor({
-        kind: 'listening',
-        port: ownPort,
-        lineage: app.store.lineage,
-        isDownloaded,
-        answersPings: true,
-        marksRefusals: true,
-      });
+      await tellSupervisor({ kind: 'listening', port: ownPort, lineage: app.store.lineage, isDownloaded });
     } else console.log(`Listening on http://${host}:${await server.listen(host, port)} (process ${process.pid})`);
     await this.#stopRequested;
   }

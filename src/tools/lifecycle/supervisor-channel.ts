@@ -14,10 +14,6 @@ export type ServerMessage =
       readonly lineage: string | undefined;
       /** The server has filled an empty folder from its backup. */
       readonly isDownloaded: boolean;
-      /** Without this, a supervisor may send no `ping`. */
-      readonly answersPings: true;
-      /** Without this, a supervisor may take every 503 for a refusal, even without `REFUSED_HEADER`. */
-      readonly marksRefusals: true;
     }
   | { readonly kind: 'pong'; readonly isRewriting: boolean }
   | { readonly kind: 'tooOld' }

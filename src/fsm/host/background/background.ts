@@ -7,7 +7,6 @@ import { sleep } from '../runtime.js';
 import { deleteRecordedHistory } from '../state/node-machines.js';
 import type { ClockWarnings } from './clock-warnings.js';
 import type { Health } from './health.js';
-import { RULES } from '../rules.js';
 import { MemberErasure, type MemberErasureParts } from './member-erasure.js';
 
 export interface BackgroundParts extends MemberErasureParts {
@@ -69,7 +68,6 @@ export class Background {
       ...own,
       ...this.#erasure.report,
       kind: 'report',
-      rules: RULES,
       clock: runtime.clock(),
       releases: releases.all.map(({ number }) => number),
       digests: releases.all.map(({ digest }) => digest),

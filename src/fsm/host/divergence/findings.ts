@@ -72,7 +72,7 @@ export interface Evidence {
   readonly findings: Findings;
   /** By ascending index. */
   readonly samples: readonly Sample[];
-  /** Says that the samples have `withoutTexts` where it matters. */
+  /** Always true. A leader with memoir 0.13 refuses a report without it. */
   readonly canOmitTexts: boolean;
 }
 

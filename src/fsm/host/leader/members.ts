@@ -1,7 +1,6 @@
 import type { Member } from '../consensus.js';
 import type { Evidence, Judgement } from '../divergence/findings.js';
 import type { Verdict } from '../envelope.js';
-import { refused } from '../requests/proposals.js';
 import type { MemberStatus, NodeRebuild } from '../status-types.js';
 import type { Runtime } from '../runtime.js';
 import type { ActivationStatus } from '../state/activation-progress.js';
@@ -22,16 +21,11 @@ export interface Report extends Omit<MemberStatus, 'isVoter' | 'isReachable' | '
   readonly releases: readonly number[];
   /** The digest of each release's definitions, in the order of `releases`. */
   readonly digests: readonly string[];
-  /** The member's `RULES`. */
-  readonly rules: number;
+  /** Only a member with memoir 0.13 sends this. The leader ignores it. */
+  readonly rules?: number;
   /** The index of the entry that the member wants to reject, while it waits for the leader's verdict. */
   readonly rejecting?: number | undefined;
   readonly evidence: Evidence;
-}
-
-/** A member that is too old to be compared counts as down, so it delays activations, erasures and repairs. */
-export function refuseOutdated({ id, evidence }: Pick<Report, 'id'> & Partial<Report>): void {
-  if (evidence?.canOmitTexts !== true) throw refused(`${id} must run memoir 0.12 or later`);
 }
 
 /** What the leader answers to a report. */
@@ -45,8 +39,6 @@ export interface Acknowledgement {
   readonly notReady?: string;
   readonly activation?: ActivationStatus | undefined;
   readonly rebuilds?: readonly NodeRebuild[];
-  /** The protocol lets a member ask for history only if this is set. */
-  readonly servesHistory: true;
   readonly judgement: Judgement;
 }
 

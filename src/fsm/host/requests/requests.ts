@@ -45,9 +45,6 @@ interface Response {
   readonly error?: { readonly code: ErrorCode; readonly message: string } & Pick<ErrorFields, 'reason'>;
 }
 
-/** Members recognise an older leader by this text, so it must not change. */
-const UNKNOWN_REQUEST = 'the leader needs a newer version of memoir';
-
 /** Implements `ConsensusListener.respond`. @param leader undefined if this node does not lead */
 export async function respond(leader: Leader | undefined, bytes: Uint8Array): Promise<Uint8Array> {
   try {
@@ -81,7 +78,7 @@ async function resultOf(leader: Leader, bytes: Uint8Array): Promise<unknown> {
     case 'save-snapshot':
       return leader.serveHistory(request);
     default:
-      throw refused(UNKNOWN_REQUEST);
+      throw refused('the leader needs a newer version of memoir');
   }
 }
 

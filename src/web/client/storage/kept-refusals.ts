@@ -1,6 +1,5 @@
-// The refusals that `keepRefused` keeps. They are in the object store `state`, since a tab of memoir 0.12 removes every
-// refused record from `commands`. Any tab that learns of a refusal writes it, if its key is free. A dismissal replaces
-// it by a marker, so that a tab which learns of it later does not write it again.
+// The refusals that `keepRefused` keeps, in the object store `state`. Any tab that learns of a refusal writes it, if
+// its key is free. A dismissal replaces it by a marker, so that a tab which learns of it later does not write it again.
 
 import { answerTo, keysBetween, type ObjectStore } from '../../../core/facade.js';
 import { idOfCommand } from '../queue/command-queue.js';

@@ -64,13 +64,6 @@ describe('a kept refusal', () => {
     expect([...world.browser.database.stores.get('state')!.keys()]).toEqual(['state']);
   });
 
-  it('is stored by its own tab if a tab of memoir 0.12 has removed the command', async () => {
-    const { world, writer, open, wake } = await withRefusal();
-    world.browser.database.stores.get('commands')!.clear();
-    await wake();
-    expect([writer.refused, (await open()).refused]).toEqual([['no'], ['no']]);
-  });
-
   it.each([true, false])('does not return in the tab that made it, which holds its lock: %s', async (holdsLock) => {
     const { world, writer, outcomes, open, wake, dismiss } = await withRefusal();
     if (!holdsLock) world.browser.locks.releaseAll(writer.page.realm);
@@ -99,7 +92,7 @@ describe('a kept refusal', () => {
     expect(bodies.filter((body) => body.includes('"no"'))).toEqual([]);
   });
 
-  it('outlasts tabs without the option, and is not among the commands that memoir 0.12 removes', async () => {
+  it('outlasts tabs without the option, and is not among the queued commands', async () => {
     const { world, writer, open } = await withRefusal();
     writer.page.kill();
     expect((await open(false)).refused).toEqual([]);

@@ -17,7 +17,6 @@ import { sharedLog } from '../../../../../src/entries/log-shared.js';
 import type { AnyBatch, AnyChange } from '../../../../../src/log/batch.js';
 import { Emitter } from '../../../../../src/features/subscriptions/delivery/emitter.js';
 import { NetChanges } from '../../../../../src/log/streams/net-changes.js';
-import { SETUP, internalsOf } from '../../../../../src/store/internals.js';
 import { testFolder } from '../../../../support/folders/temporary-folders.js';
 import { BlockMedium } from '../../../../support/logs/memory-block-store.js';
 import { describeMessage, subscribe } from '../../../../support/stores/subscribers.js';
@@ -279,8 +278,6 @@ it('gives the erased values to a replica of another copy of memoir', async () =>
   store.transact((tx) => tx.users.put({ id: 'u1', email: EMAIL }));
   const replica = openReplica({ tables });
   const source = { lineage: store.lineage, follow: store.follow.bind(store) };
-  // A replica of 0.12 asks for the values only if it finds this.
-  expect(internalsOf(store)[SETUP]!().erasures).toBe('handled');
   const following = replica.follow(source);
   await replica.store.waitFor(1);
   const batches: AnyBatch[] = [];
