@@ -54,7 +54,7 @@ export const DEFAULT = {
   check: {
     about: 'the linters, also of the workflow and of the gate; formats, types and unused code',
     budget: 200,
-    covers: ['.github/', '.oxfmtrc.json', '.oxlintrc.json', 'knip.json'],
+    covers: ['.github/', '.oxfmtrc.json', '.oxlintrc.json', 'knip.json', 'test/integration/windows/'],
     needs: ['use_linters'],
     steps: [
       'fast_compilers',
