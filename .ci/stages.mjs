@@ -113,6 +113,7 @@ export const DEFAULT = {
       'pack',
       integration(
         'test/integration/scenarios/scenarios.',
+        'test/integration/docs/',
         'test/integration/examples/helpdesk-page.',
         // The golden files.
         'test/integration/fsm/golden-node.',

@@ -157,6 +157,6 @@ const Deposited = event(DepositV2, {
 });
 
 const next = await openStore({ ...options, events: { ...events, Deposited }, log });
-const [oldest] = next.stream('wallet-ada').read({ limit: 1 });
+const [oldest] = await Array.fromAsync(next.stream('wallet-ada').read({ limit: 1 }));
 console.log(oldest?.data); // { user: 'ada', cents: 1000, method: 'card' }
 await next.close();

@@ -31,7 +31,7 @@ const parse = (row: unknown): unknown => JSON.parse((row as { data: string }).da
 async function read(): Promise<Times> {
   await using bank = await openBank({ dir });
   const begin = performance.now();
-  const past = bank.asOf(1 + Math.floor(Math.random() * transactions));
+  const past = await bank.asOf(1 + Math.floor(Math.random() * transactions));
   sink.sum += past.accounts.first()!.cents;
   const asOf = performance.now() - begin;
   past.close();

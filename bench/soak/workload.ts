@@ -81,12 +81,12 @@ export class Workload {
     if (first < 0 || first === last) return;
     const to = this.#ends[last]!;
     await this.#count(async () => {
-      const history = await store.historyAsync('docs', DRAFT, { from: this.#ends[first]! + 1, to });
+      const history = await store.history('docs', DRAFT, { from: this.#ends[first]! + 1, to });
       assert.equal(history.length, DRAFT_SAVES * (last - first));
     });
     await this.#count(async () => {
       const since = last - Math.max(1, Math.floor((last - first) / 10));
-      const changes = await store.diffAsync(this.#ends[since]!, to);
+      const changes = await store.diff(this.#ends[since]!, to);
       const draft = changes.filter((change) => change.table === 'docs').find(({ key }) => key === DRAFT);
       assert.deepEqual([draft?.before?.revision, draft?.after?.revision], [since, last]);
     });

@@ -16,7 +16,7 @@ describe('memoir log --format', () => {
     await writeTasks(dir);
     await using store = await openTasks(dir);
     const { lineage } = store;
-    const batches = [1, 2, 3].map((offset) => store.batch(offset));
+    const batches = await Array.fromAsync([1, 2, 3], (offset) => store.batch(offset));
     const changes = batches.flatMap((batch) => toDebezium(batch, { lineage }));
     const printed = async (...args: string[]) => valuesIn(await memoir('log', dir, '--format', ...args));
     expect(await printed('debezium')).toEqual(changes);

@@ -39,11 +39,11 @@ it.each([
   for (const table of tables) {
     expect(await run('rows', table)).toEqual(await rowsAt(oracle, table, oracle.head));
     expect(await run('export', table, '--at', '20')).toEqual(await rowsAt(oracle, table, 20));
-    expect(versionsIn(await run('history', table, 'a1'))).toEqual(versionsIn(oracle.history(table, 'a1')));
-    const changes = oracle.diff(28, 9).filter((change) => change.table === table);
+    expect(versionsIn(await run('history', table, 'a1'))).toEqual(versionsIn(await oracle.history(table, 'a1')));
+    const changes = (await oracle.diff(28, 9)).filter((change) => change.table === table);
     expect(new Set(versionsIn(await run('diff', '28', '9', '--table', table)))).toEqual(new Set(versionsIn(changes)));
   }
-  expect(new Set(versionsIn(await run('diff', '9')))).toEqual(new Set(versionsIn(oracle.diff(9, oracle.head))));
+  expect(new Set(versionsIn(await run('diff', '9')))).toEqual(new Set(versionsIn(await oracle.diff(9, oracle.head))));
   expect(await run('sql', 'select * from peaks', '--at', '27')).toEqual(await rowsAt(oracle, 'peaks', 27));
   const points = await run('sql', 'select * from postings limit 1', '--every', '1h', '--from', '5', '--to', '30');
   expect(points.length).toBeGreaterThan(2);

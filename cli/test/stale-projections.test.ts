@@ -106,7 +106,7 @@ it('refuses the states from which an erasure has taken rows, also without the de
   await using store = await openStore({ tables, projections, projectionPast, log: fileLog({ dir, fsync: 'never' }) });
   for (const id of [1, 2]) await store.transact((tx) => tx.orders.insert({ id, customer: 'lovelace', price: 5 }));
   await eraseAsAdvised(store, { table: 'orders', key: 1 });
-  expect(() => store.asOf(2).totals).toThrow('incomplete');
+  await expect(async () => (await store.asOf(2)).totals).rejects.toThrow('incomplete');
   expect(await memoir('rows', dir, 'totals', '--at', '2')).toEqual(refusal('read it at offset 3 or later'));
   expect(await memoir('rows', dir, 'orders', '--at', '2')).toMatchObject({ code: 0, err: '' });
   expect(await memoir('rows', dir, 'totals')).toMatchObject({ code: 0, err: '' });

@@ -22,5 +22,5 @@ it.each([{ streamsAsState }, {}])('imports and undoes, and leaves the streams of
   await using after = await open();
   await after.transact((tx) => tx.emit('Shipped', { task: 'b' }, { stream: 'cart-1' }));
   expect([after.head, after.now().stock.size]).toEqual([4, 0]);
-  expect(Array.from(after.stream('cart-1').read(), ({ data }) => data.task)).toEqual(['a', 'b']);
+  expect(await Array.fromAsync(after.stream('cart-1').read(), ({ data }) => data.task)).toEqual(['a', 'b']);
 });

@@ -1,5 +1,14 @@
 import * as t from 'io-ts';
-import { createStore, decideOn, projection, table, type Fold, type Transaction } from 'memoir';
+import {
+  createStore,
+  decideOn,
+  projection,
+  table,
+  type Fold,
+  type ReadableStore,
+  type Tables,
+  type Transaction,
+} from 'memoir';
 
 import { account, events, type Account, type Command, type Happened } from './account.ts';
 
@@ -64,9 +73,12 @@ function stateOf({ owner, cents, isOpen }: t.TypeOf<typeof Summary>): Account {
 }
 
 /** All movements of an account, oldest first, with the balance and the batch of each. */
-export function statement(bank: Pick<Bank, 'stream'>, id: string): readonly string[] {
+export function statement(
+  bank: Pick<ReadableStore<Tables, typeof events>, 'stream'>,
+  id: string,
+): Promise<readonly string[]> {
   let cents = 0;
-  return Array.from(bank.stream(streamOf(id)).read(), (event) => {
+  return Array.fromAsync(bank.stream(streamOf(id)).read(), (event) => {
     const sum: number = 'cents' in event.data ? event.data.cents : 0;
     cents += event.type === 'Deposited' || event.type === 'TransferredIn' ? sum : -sum;
     return `batch ${event.offset} ${event.type} ${sum} → ${cents}`;

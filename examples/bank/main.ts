@@ -44,7 +44,7 @@ export async function runDemo(say: (line: string) => void): Promise<Bank> {
       if (error instanceof MemoirError) say(`approved too late: ${error.code} on ${String(error.stream)}`);
     }
   }
-  for (const line of statement(bank, 'bob')) say(`bob: ${line}`);
+  for (const line of await statement(bank, 'bob')) say(`bob: ${line}`);
   return bank;
 }
 

@@ -34,7 +34,7 @@ export async function runYears(transactions: number, say: (line: string) => void
     const deciding = performance.now();
     await bank.transact((tx) => runCommand(tx, 'ada', { do: 'withdraw', cents: 200 }));
     say(`decided on the account of the first day in ${Math.round(performance.now() - deciding)} ms`);
-    for (const line of statement(bank, 'ada')) say(`ada: ${line}`);
+    for (const line of await statement(bank, 'ada')) say(`ada: ${line}`);
   } finally {
     rmSync(dir, { recursive: true });
   }

@@ -140,9 +140,9 @@ export async function forget(desk: Helpdesk, email: string): Promise<void> {
 }
 
 /** The largest number of tickets that were open at the same time, and the batch that opened the last of them. */
-export function busiestMoment(desk: Helpdesk): { readonly open: number; readonly offset: number } {
+export async function busiestMoment(desk: Helpdesk): Promise<{ readonly open: number; readonly offset: number }> {
   let busiest = { open: 0, offset: 0 };
-  for (const { batch, view } of desk.steps()) {
+  for await (const { batch, view } of desk.steps()) {
     const { open } = openCount(view);
     if (open > busiest.open) busiest = { open, offset: batch.offset };
   }
@@ -150,8 +150,7 @@ export function busiestMoment(desk: Helpdesk): { readonly open: number; readonly
 }
 
 /** Who has changed a ticket, and its status since. */
-export function historyOf(desk: Helpdesk, ticket: number): readonly string[] {
-  return desk
-    .history('tickets', ticket)
-    .map(({ meta, after }) => `${meta['actor'] ?? 'somebody'}: ${after?.status ?? 'deleted'}`);
+export async function historyOf(desk: Helpdesk, ticket: number): Promise<readonly string[]> {
+  const changes = await desk.history('tickets', ticket);
+  return changes.map(({ meta, after }) => `${meta['actor'] ?? 'somebody'}: ${after?.status ?? 'deleted'}`);
 }

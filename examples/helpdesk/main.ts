@@ -62,7 +62,7 @@ export async function runDemo(dir: string, say: (line: string) => void): Promise
   // Ada closes the wrong ticket, and undoes that. Each user has a stack of their own, which survives a restart.
   await close(desk, 'ada', account);
   await undoStacks(desk).undo('ada');
-  for (const line of historyOf(desk, account)) say(`history of #${account}: ${line}`);
+  for (const line of await historyOf(desk, account)) say(`history of #${account}: ${line}`);
 
   // The compiler checks names and types, and the store checks references.
   try {
@@ -71,7 +71,7 @@ export async function runDemo(dir: string, say: (line: string) => void): Promise
     if (error instanceof MemoirError) say(`assigned to zoe: ${error.reason}`);
   }
   await desk.transact((tx) => tx.agents.delete('bob')); // his tickets are now nobody's
-  const { open, offset } = busiestMoment(desk);
+  const { open, offset } = await busiestMoment(desk);
   say(`the most tickets were open after batch ${offset}: ${open}`);
 
   await forget(desk, 'joe@example.com');

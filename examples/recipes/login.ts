@@ -122,7 +122,7 @@ const { problem } = await firstValueFrom(client.statusChanges().pipe(filter(({ n
 console.log(problem?.status, problem?.reason); // 401 Unauthenticated
 await client.close({ forget: true });
 
-const log = JSON.stringify([1, 2, 3].map((offset) => store.batch(offset)));
+const log = JSON.stringify(await Array.fromAsync([1, 2, 3], (offset) => store.batch(offset)));
 const texts = [ada.email, ada.password, cookie.split('=')[1]!];
 console.log(store.head, ...texts.map((text) => log.includes(text))); // 3 true false false
 handler.close();

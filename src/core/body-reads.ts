@@ -4,24 +4,18 @@
 // They throw where they would show another state than the code around them works on: see `noteRead` and `checked`.
 
 import type { Retention } from '../engine/history/retention.js';
-import { changeIn, rowChangeOf, type AnyRowChange } from '../engine/history/row-history.js';
-import { invertChange } from '../engine/tables/diff.js';
 import type { Engine } from '../engine/tables/engine.js';
 import type { ViewFactory } from '../engine/views/view-factory.js';
 import type { PinnedState, ViewFacade } from '../engine/views/view.js';
-import type { AnyChange } from '../log/batch.js';
-import { changesForCaller, historyForCaller } from '../log/batches/defensive-copies.js';
 import type { Log } from '../log/log.js';
 import type { Feed } from '../log/memory/feed.js';
 import { offsetOf, timeOfBound, type Bound } from '../log/position.js';
-import { NetChanges } from '../log/streams/net-changes.js';
 import { currentReadScope } from '../platform/async/read-scope.js';
 import { MemoirError } from '../platform/errors.js';
 import type { Committer } from '../txn/commit/committer.js';
 import { checkedView } from '../txn/reads/body-view.js';
 import type { OpenTransaction } from '../txn/transaction.js';
 import type { StoreSettings } from './store-settings.js';
-import type { HistoryRange } from './store-types.js';
 
 interface Parts {
   readonly settings: StoreSettings;
@@ -87,9 +81,8 @@ export class BodyReads {
   }
 
   /** The pending batches that the caller can read, up to a point. Empty outside a body. */
-  visible(until?: Bound): readonly Pending[] {
-    if (!this.seesPending()) return [];
-    return until === undefined ? [...this.#parts.committer.pending] : this.#pendingUntil(until);
+  visible(until: Bound): readonly Pending[] {
+    return this.seesPending() ? this.#pendingUntil(until) : [];
   }
 
   /** Call in each method of the store that writes rows. @throws the `refusal` of the feed */
@@ -187,51 +180,6 @@ export class BodyReads {
     } finally {
       view.close();
     }
-  }
-
-  /** Returns undefined unless the point selects a pending state. It also works after the body. */
-  asOf(point: Bound, label: string): ViewFacade | undefined {
-    const pending = this.#pendingUntil(point).at(-1);
-    return pending && this.#open(pending, label).view;
-  }
-
-  /** @param committed implements `diff` for the batches in the log */
-  diff(from: Bound, to: Bound, committed: (from: Bound, to: Bound) => readonly AnyChange[]): readonly AnyChange[] {
-    const { log, settings } = this.#parts;
-    const undone = this.#pendingUntil(from);
-    const done = this.#pendingUntil(to);
-    if (undone.length + done.length === 0) return committed(from, to);
-    const net = new NetChanges();
-    for (const { batch } of undone.toReversed()) net.add(batch.changes.map(invertChange).reverse());
-    net.add(committed(undone.length > 0 ? log.head : from, done.length > 0 ? log.head : to));
-    for (const { batch } of done) net.add(batch.changes);
-    return changesForCaller(net.list(), settings.development);
-  }
-
-  /** @param committed implements `history` for the batches in the log, and checks the table and the key */
-  history(
-    row: { readonly table: string; readonly key: unknown },
-    { from, to }: HistoryRange<Date>,
-    committed: (range: HistoryRange<Date>) => readonly AnyRowChange[],
-  ): readonly AnyRowChange[] {
-    const { engine, log, committer, settings } = this.#parts;
-    const pending = to === undefined ? committer.pending : this.#pendingUntil(to);
-    const first =
-      from instanceof Date
-        ? (this.#pendingUntil(new Date(timeOfBound(from) - 1)).at(-1)?.batch.offset ?? -1) + 1
-        : offsetOf(log, from ?? 0);
-    const startsInPending = first > log.head && first <= committer.head + 1;
-    const older = committed({
-      ...(from !== undefined && { from: startsInPending ? log.head + 1 : from }),
-      ...(to !== undefined && pending.length === 0 && { to }),
-    });
-    const table = engine.tables.get(row.table)!;
-    const key = table.toPrimaryKey(row.key);
-    const newer = pending.flatMap(({ batch }) => {
-      const change = batch.offset >= first ? changeIn(batch, table, key) : undefined;
-      return change === undefined ? [] : rowChangeOf(batch, change.before, change.after);
-    });
-    return older.concat(historyForCaller(newer, settings.development));
   }
 
   /** Calls `refuse` if the state after a pending batch is not committed, before the body's caller learns that. */

@@ -15,8 +15,7 @@ import { INSPECT, summary } from '../engine/views/summary.js';
 import { tableSizes } from '../engine/views/table-reader.js';
 import type { View } from '../engine/views/view-types.js';
 import type { ViewFacade } from '../engine/views/view.js';
-import { findBatch } from '../txn/metadata/find-batch.js';
-import { changesIn, readDiff, readRowHistory, tablesOfDiff } from './past-reads.js';
+import { readBatch, readBatchOf, readDiff, readRowHistory, tablesOfDiff } from './past-reads.js';
 import type { StoreParts } from './store-parts.js';
 import type { DiffOptions, CoreReadableStore, HistoryRange, RowChange } from './store-types.js';
 
@@ -39,8 +38,8 @@ export abstract class CoreReader<S extends Tables, E extends Events> implements 
     return this.#parts.bodyReads.showHead();
   }
 
-  get floor(): number {
-    return this.#parts.retained.floor;
+  get retainedFrom(): number {
+    return this.#parts.retained.retainedFrom;
   }
 
   now(options: Labelled = {}): View<S> {
@@ -58,8 +57,7 @@ export abstract class CoreReader<S extends Tables, E extends Events> implements 
     const { bodyReads, views } = this.#parts;
     bodyReads.noteRead('asOf', point);
     const label = options.label ?? 'asOf()';
-    const pending = bodyReads.seesPending() ? bodyReads.asOf(point, label) : undefined;
-    return bodyReads.checked(pending ?? runStepsNow(views.asOf(point, label, SYNC)), point) as View<S>;
+    return bodyReads.checked(runStepsNow(views.asOf(point, label, SYNC)), point) as View<S>;
   }
 
   read<A>(query: (view: View<S>) => A): A {
@@ -77,10 +75,7 @@ export abstract class CoreReader<S extends Tables, E extends Events> implements 
     const tables = tablesOfDiff(this.#parts, options);
     const { bodyReads } = this.#parts;
     for (const end of [from, to]) bodyReads.noteRead('diff', end);
-    const committed = (first: Bound, last: Bound) => runStepsNow(readDiff(this.#parts, first, last, tables, SYNC));
-    const changes = bodyReads.seesPending()
-      ? changesIn(tables, bodyReads.diff(from, to, committed))
-      : committed(from, to);
+    const changes = runStepsNow(readDiff(this.#parts, from, to, tables, SYNC));
     const check = bodyReads.tableCheck(from) ?? bodyReads.tableCheck(to);
     if (check !== undefined) for (const table of tables ?? new Set(changes.map((one) => one.table))) check(table);
     return changes as readonly Change<S>[];
@@ -91,9 +86,7 @@ export abstract class CoreReader<S extends Tables, E extends Events> implements 
     checkOptions('history', range, ['from', 'to']);
     const { bodyReads } = this.#parts;
     bodyReads.noteRead('history', range.to);
-    const row = { table, key };
-    const committed = (part: HistoryRange<Date>) => runStepsNow(readRowHistory(this.#parts, row, part, SYNC));
-    const changes = bodyReads.seesPending() ? bodyReads.history(row, range, committed) : committed(range);
+    const changes = runStepsNow(readRowHistory(this.#parts, { table, key }, range, SYNC));
     bodyReads.tableCheck(range.to)?.(table);
     return changes as readonly RowChange<R>[];
   }
@@ -113,40 +106,32 @@ export abstract class CoreReader<S extends Tables, E extends Events> implements 
 
   batch(point: number | Position): Batch<S, E> {
     this.#parts.liveQueries.refuseUntrackedRead();
-    const { bodyReads, committer, log, retained, past } = this.#parts;
-    const offset = offsetOf(log, point);
-    bodyReads.noteRead('batch', offset);
-    const batch = (bodyReads.seesPending() ? committer.find(offset) : undefined) ?? retained.at(offset);
-    past.inspect?.(batch);
-    return this.#forCaller(batch)!;
+    const offset = offsetOf(this.#parts.log, point);
+    this.#parts.bodyReads.noteRead('batch', offset);
+    return runStepsNow(readBatch(this.#parts, offset, SYNC)) as Batch<S, E>;
   }
 
   batchOf(id: string): Batch<S, E> | undefined {
     this.#parts.liveQueries.refuseUntrackedRead();
-    const { bodyReads, committer, metadata, pending, retained } = this.#parts;
-    bodyReads.noteRead('batchOf');
-    const batch = bodyReads.seesPending() ? findBatch(id, pending, committer) : findBatch(id, metadata, retained);
-    return this.#forCaller(batch);
+    this.#parts.bodyReads.noteRead('batchOf');
+    return runStepsNow(readBatchOf(this.#parts, id, SYNC)) as Batch<S, E> | undefined;
   }
 
   lastBatch(): Batch<S, E> | undefined {
     const { bodyReads, committer } = this.#parts;
     bodyReads.noteRead('lastBatch');
     const committed = storedLastBatch(this.#parts);
-    return this.#forCaller(bodyReads.seesPending() ? committer.find(committer.head) : committed);
+    const batch = bodyReads.seesPending() ? committer.find(committer.head) : committed;
+    return batch && (batchForCaller(batch, this.#parts.settings.development) as Batch<S, E>);
   }
 
   [INSPECT](): object {
     return summary(
       'Store',
-      () => ({ head: this.head, floor: this.floor }),
+      () => ({ head: this.head, retainedFrom: this.retainedFrom }),
       () => this.#parts.views.read(tableSizes),
       () => (this.#parts.streams.isOpen ? {} : { closed: true }),
     );
-  }
-
-  #forCaller(batch: AnyBatch | undefined): Batch<S, E> | undefined {
-    return batch && (batchForCaller(batch, this.#parts.settings.development) as Batch<S, E>);
   }
 
   /** @typeParam Item what the options select */
@@ -187,7 +172,7 @@ export function storedLastBatch({ liveQueries, log, retained, metadata }: StoreP
   return log.find(log.head) ?? metadata.newest ?? retained.find(log.head);
 }
 
-interface Labelled {
+export interface Labelled {
   readonly label?: string;
 }
 

@@ -38,9 +38,8 @@ export function defaultStart(
   const floor = retained.floorFor(pacer);
   if (floor === 1 || allowsIncomplete(parts)) return floor;
   const error = compactedError(retained, 1, floor);
-  if (error.reason === 'AsyncReadNeeded') throw error;
   // `firstWhere` begins with a state, which is the one before the oldest batch.
-  const from = (pacer.isSync ? 'store.floor' : 'store.retainedFrom') + (method === 'firstWhere' ? ' - 1' : '');
+  const from = method === 'firstWhere' ? 'store.retainedFrom - 1' : 'store.retainedFrom';
   const message = `\`${method}\` needs the whole log, unless you pass \`{ from: ${from} }\`: ${error.message}`;
   throw new MemoirError('OffsetCompacted', message, { requested: 1, floor, head: retained.head });
 }

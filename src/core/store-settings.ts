@@ -23,6 +23,8 @@ export interface StoreSettings extends Required<Omit<CoreOptions<Tables>, 'table
   readonly history: HistorySettings;
   readonly filterRows: number;
   readonly development: boolean;
+  /** True for a store that may have to read a log. Its reads of the past are asynchronous, whatever is in memory. */
+  readonly hasAsyncPast: boolean;
   /** A state machine can change the fields between two transactions, so keep this object, and not a copy. */
   readonly rules: OutcomeRules;
   /** An identity that a store shares with its background projections. See `ReadScope`. */
@@ -83,6 +85,7 @@ export function coreSettings(options: CoreOptions<Tables>, rules = CURRENT_RULES
     history: { batches: Infinity },
     filterRows,
     development: mode === 'development',
+    hasAsyncPast: false,
     rules,
     family: {},
     clock,

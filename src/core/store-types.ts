@@ -21,7 +21,7 @@ export interface RowChange<R> {
   readonly after: R | undefined;
 }
 
-/** Options of `diff` and `diffAsync`. */
+/** Options of `diff`. */
 export interface DiffOptions<N extends string = string> {
   /** The tables to compare. Default: all, with those of projections. */
   readonly tables?: readonly N[];
@@ -36,9 +36,9 @@ export interface HistoryRange<Time = never> {
 }
 
 /**
- * The read methods that every store has: its current state, recent states, and changes.
+ * The read methods that every store has for its current state and its changes.
  *
- * Inside the body of `transact`, `head` and the synchronous reads show the state at which that body began. It includes
+ * Inside the body of `transact`, `head`, `now` and `read` show the state at which that body began. It includes
  * earlier transactions that still wait for the log, and lacks the body's own writes. If one of those transactions
  * fails, a view or event stream of that state throws `ViewClosed`, with the reason `StateRefused`.
  *
@@ -48,7 +48,7 @@ export interface HistoryRange<Time = never> {
  *
  * @typeParam Time `Date` if a Date can bound a read wherever an offset does, as in all stores of memoir
  */
-export interface CoreReadableStore<S extends Tables, E extends Events = NoEvents, Time = never> {
+export interface PresentReads<S extends Tables, E extends Events = NoEvents, Time = never> {
   /** The id of the log. An offset is valid only together with the lineage it came from. */
   readonly lineage: string;
   /**
@@ -56,88 +56,21 @@ export interface CoreReadableStore<S extends Tables, E extends Events = NoEvents
    * its offset. So do not cache what a body reads by `head`.
    */
   readonly head: number;
-  /** The offset of the oldest batch that can be read synchronously; `head + 1` if there is none. */
-  readonly floor: number;
+  /**
+   * The offset of the oldest batch that can be read: 1 if no history was deleted, and `head + 1` if all of it was. If
+   * another process deletes batches of a shared log, this offset moves only when a read finds them gone.
+   */
+  readonly retainedFrom: number;
   /**
    * Returns a view of the current state. Until the next batch, all callers share the same view: closing it closes it
    * for all of them, and it keeps the first caller's `label`. For a private view, use `asOf(store.head)`, or use
    * `read`, which also closes the view for you.
    */
   now(options?: { readonly label?: string }): View<S>;
-  /**
-   * Returns a view of a past state: after the batch at an offset, at a Date, or at the position of a page token. If the
-   * state is not in memory as row versions, the call reconstructs it synchronously from the nearest available state;
-   * views of nearby offsets are then fast.
-   *
-   * @throws `OffsetCompacted`, `OffsetInFuture`, `LineageChanged`, `OffsetInvalid`
-   *
-   * @example
-   * ```ts
-   * import * as t from 'io-ts';
-   * import { createStore, table } from 'memoir';
-   *
-   * const tasks = table(t.strict({ id: t.string, done: t.boolean }), { primaryKey: 'id' });
-   * const store = createStore({ tables: { tasks } });
-   * store.transact((tx) => tx.tasks.insert({ id: 't1', done: false }));
-   * store.transact((tx) => tx.tasks.update('t1', { done: true }));
-   * using past = store.asOf(1);
-   * console.log(past.tasks.get('t1')); // { id: 't1', done: false }
-   * ```
-   */
-  asOf(point: number | Date | Position, options?: { readonly label?: string }): View<S>;
   /** Calls `query` with a view of the current state, closes the view, and returns the query's result. */
   read<A>(query: (view: View<S>) => A): A;
-  /**
-   * Returns the batch at an offset.
-   *
-   * @throws `OffsetCompacted`, `OffsetInFuture`
-   */
-  batch(offset: number | Position): Batch<S, E>;
-  /**
-   * Returns the batch of the transaction with this id, or undefined if the id is unknown. If the log has removed the
-   * batch but the store still remembers the id, the returned batch has no changes and no events.
-   */
-  batchOf(id: string): Batch<S, E> | undefined;
   /** The batch at the head; undefined if there is none, or if the store was started from a snapshot without it. */
   lastBatch(): Batch<S, E> | undefined;
-  /**
-   * Returns the net change of each row between the states at two offsets or times. `from` may be later than `to`.
-   *
-   * @throws `OffsetCompacted`, `OffsetInFuture`, `LineageChanged`, `OffsetInvalid`; `HistoryFull` if the result does
-   *   not fit into the heap; `ProjectionStale` if a projection's table is not known in both states: leave it out of
-   *   `tables`
-   */
-  diff(
-    from: number | Time | Position,
-    to: number | Time | Position,
-    options?: DiffOptions<keyof S & string>,
-  ): readonly Change<S>[];
-  /**
-   * Returns the changes of one row, oldest first, each with its batch's time and metadata. For changes older than the
-   * row versions in memory, a `fileLog` uses its index; other stores read every older batch.
-   *
-   * @param range Default: from the first batch to the head. The result is complete, or the call throws: for only the
-   *   batches that the store still has, pass `{ from: store.floor }`.
-   * @throws `OffsetCompacted`, `OffsetInFuture`, `LineageChanged`; `HistoryFull` if the result does not fit into the
-   *   heap: read it in pages, with `from` and `to`
-   *
-   * @example
-   * ```ts
-   * import * as t from 'io-ts';
-   * import { createStore, table } from 'memoir';
-   *
-   * const tasks = table(t.strict({ id: t.string, done: t.boolean }), { primaryKey: 'id' });
-   * const store = createStore({ tables: { tasks } });
-   * store.transact((tx) => tx.tasks.insert({ id: 't1', done: false }));
-   * store.transact((tx) => tx.tasks.update('t1', { done: true }));
-   * console.log(store.history('tasks', 't1').map(({ kind }) => kind)); // [ 'insert', 'update' ]
-   * ```
-   */
-  history<N extends keyof S & string>(
-    table: N,
-    key: KeyOf<S[N]>,
-    range?: HistoryRange<Time>,
-  ): readonly RowChange<RowOf<S[N]>>[];
   /**
    * Returns an Observable of committed batches: by default only new ones; with `from`, first the batches in the log
    * from that offset on, then new ones, without gaps or duplicates.
@@ -225,7 +158,44 @@ export interface CoreReadableStore<S extends Tables, E extends Events = NoEvents
   holders(): readonly Holder[];
 }
 
-/** What a write returns: its result, or a promise of it where the store waits for its log. */
+/**
+ * The read methods of a store of `memoir/core`. Its past is in memory, so it answers immediately. The reads of the past
+ * throw `OffsetCompacted` for a batch that was removed, and `OffsetInFuture` for one that does not exist yet.
+ */
+export interface CoreReadableStore<S extends Tables, E extends Events = NoEvents, Time = never> extends PresentReads<
+  S,
+  E,
+  Time
+> {
+  /** Opens a view of a past state: after the batch at an offset, at a Date, or at the position of a page token. */
+  asOf(point: number | Date | Position, options?: { readonly label?: string }): View<S>;
+  /** Returns the batch at an offset. */
+  batch(offset: number | Position): Batch<S, E>;
+  /**
+   * Returns the batch of the transaction with this id, or undefined if the id is unknown. If the log has removed the
+   * batch but the store still remembers the id, the returned batch has no changes and no events.
+   */
+  batchOf(id: string): Batch<S, E> | undefined;
+  /** Returns the net change of each row between the states at two offsets or times. `from` may be later than `to`. */
+  diff(
+    from: number | Time | Position,
+    to: number | Time | Position,
+    options?: DiffOptions<keyof S & string>,
+  ): readonly Change<S>[];
+  /**
+   * Returns the changes of one row, oldest first, each with its batch's time and metadata.
+   *
+   * @param range Default: from the first batch to the head. The result is complete, or the call throws: for only the
+   *   batches that the store still has, pass `{ from: store.retainedFrom }`.
+   */
+  history<N extends keyof S & string>(
+    table: N,
+    key: KeyOf<S[N]>,
+    range?: HistoryRange<Time>,
+  ): readonly RowChange<RowOf<S[N]>>[];
+}
+
+/** What a call returns: its result, or a promise of it where the store may have to wait for its log. */
 export type Outcome<IsAsync extends boolean, A> = IsAsync extends true ? Promise<A> : A;
 
 export interface TransactMethods<S extends Tables, E extends Events, IsAsync extends boolean> {
@@ -307,7 +277,7 @@ export interface CoreStore<S extends Tables, E extends Events = NoEvents>
 
 /** The view type of a store, as in `type Db = ViewOf<typeof store>`. */
 export type ViewOf<X> =
-  X extends CoreReadableStore<infer S, infer _>
+  X extends PresentReads<infer S, infer _>
     ? View<S>
     : X extends { now(): infer V extends { readonly offset: number } }
       ? V

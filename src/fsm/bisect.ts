@@ -1,5 +1,5 @@
 import { equalPlain, MemoirError, type Tables } from '../core/facade.js';
-import type { ReadableStore } from '../store/facade.js';
+import { internalsOf, PAST, type ReadableStore } from '../store/facade.js';
 import type { Commands } from '../features/commands/command-types.js';
 import type { Fsm } from './types.js';
 
@@ -12,9 +12,7 @@ export interface Divergence {
 }
 
 type Replica = Pick<Fsm<Tables, Commands<Tables>>, 'indexOf' | 'appliedIndex'> & {
-  readonly store: Pick<ReadableStore<Tables>, 'head' | 'floor' | 'stateHash'> & {
-    batch(offset: number): { readonly meta: unknown };
-  };
+  readonly store: Pick<ReadableStore<Tables>, 'head' | 'retainedFrom' | 'stateHash'>;
 };
 
 /**
@@ -55,11 +53,11 @@ type Replica = Pick<Fsm<Tables, Commands<Tables>>, 'indexOf' | 'appliedIndex'> &
  * ```
  */
 export function bisect(a: Replica, b: Replica): Divergence | undefined {
-  const oldest = Math.max(a.store.floor, b.store.floor) - 1;
+  const oldest = Math.max(a.store.retainedFrom, b.store.retainedFrom) - 1;
   const newest = Math.min(a.store.head, b.store.head);
   if (newest < oldest) {
     const [behind, ahead] = a.store.head === newest ? [a, b] : [b, a];
-    const first = ahead.indexOf(Math.min(ahead.store.floor, ahead.store.head));
+    const first = ahead.indexOf(Math.min(ahead.store.retainedFrom, ahead.store.head));
     const ends = `one ends at index ${behind.appliedIndex}, the other begins at index ${first}`;
     const problem = `the replicas have no state in common: ${ends}`;
     const fields = { requested: newest, floor: oldest + 1, head: newest };
@@ -74,10 +72,11 @@ export function bisect(a: Replica, b: Replica): Divergence | undefined {
 
 /** Batches of different entries or outcomes can leave the same state, but they differ in `meta`. */
 function equalMeta(a: Replica, b: Replica, offset: number): boolean {
-  return equalPlain(a.store.batch(offset).meta, b.store.batch(offset).meta);
+  const metaIn = ({ store }: Replica) => internalsOf(store)[PAST]!().batchAt(offset).meta;
+  return equalPlain(metaIn(a), metaIn(b));
 }
 
 /** Whether a replica knows the exact index of an offset: it needs the batch, or the offset must be its head. */
-function hasIndexOf({ store: { floor, head } }: Replica, offset: number): boolean {
-  return offset >= floor || offset === head;
+function hasIndexOf({ store: { retainedFrom, head } }: Replica, offset: number): boolean {
+  return offset >= retainedFrom || offset === head;
 }

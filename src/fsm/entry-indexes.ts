@@ -29,7 +29,7 @@ export class EntryIndexes {
 
   /** Call before applying an entry whose index leaves a gap. */
   recordGap(): void {
-    const { floor, head } = this.#store;
+    const { retainedFrom: floor, head } = this.#store;
     for (const offset of this.#gaps.keys()) {
       if (offset >= floor - 1) break;
       this.#gaps.delete(offset);
@@ -53,12 +53,12 @@ export class EntryIndexes {
     }
     const offset = this.find(index);
     if (offset !== undefined) return offset;
-    throw this.#compacted(index, this.#store.floor);
+    throw this.#compacted(index, this.#store.retainedFrom);
   }
 
   /** The offset of an index that is applied; undefined if its state is no longer in the history. */
   find(index: number): number | undefined {
-    const { head, floor } = this.#store;
+    const { head, retainedFrom: floor } = this.#store;
     // Each batch uses at least one index, which bounds the search and avoids reading older batches from disk.
     const first = Math.max(floor, head + 1 - (this.#applied() - index));
     const offset = binarySearch(first, head + 1, (at) => this.indexOf(at) > index) - 1;
@@ -71,15 +71,15 @@ export class EntryIndexes {
   /** True if an index is in a gap next to a restore's batch, and so belongs to discarded history. */
   #isDiscarded(index: number, offset: number): boolean {
     if (!isCopiedLog(this.#store.lineage) || this.indexOf(offset) === index) return false;
-    return [offset, offset + 1].some((at) => this.#store.batch(at).meta['command'] === RESTORE);
+    return [offset, offset + 1].some((at) => this.#setup.batchAt(at).meta['command'] === RESTORE);
   }
 
   indexOf(offset: number): number {
-    const { head, floor } = this.#store;
+    const { head, retainedFrom: floor } = this.#store;
     if (offset === head) return this.#applied();
     // The batches of a single store had no entries, so their offsets serve as indexes.
     if (offset >= floor - 1 && offset <= storeHeadIn(this.#setup.hosted.settings)) return offset;
-    if (offset !== floor - 1) return indexIn(this.#store.batch(offset));
+    if (offset !== floor - 1) return indexIn(this.#setup.batchAt(offset));
     if (this.#oldest?.offset !== offset) this.#oldest = { offset, index: this.#indexBefore(floor) };
     return this.#oldest.index;
   }

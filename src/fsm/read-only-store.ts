@@ -8,7 +8,7 @@ import {
   type ReadableStore,
   type Store,
 } from '../store/facade.js';
-import { INSPECT, type Tables } from '../core/facade.js';
+import { INSPECT, type NoEvents, type Tables } from '../core/facade.js';
 import type { CommandGuard } from './command-guard.js';
 
 /** The methods of a `ReadableStore`. */
@@ -37,12 +37,6 @@ export const METHODS = [
   'firstWhere',
   'project',
   'fork',
-  'asOfAsync',
-  'diffAsync',
-  'stepsAsync',
-  'firstWhereAsync',
-  'historyAsync',
-  'streamAsync',
 ];
 
 /** The positions of named consumers belong to the folder of a node, and are not replicated. */
@@ -60,10 +54,10 @@ const ADVICE = 'A command must read through `tx`';
  * An object with only the reading methods of a store, so that nothing can bypass the replicated log. A command that
  * reads history through it gets the same result as on a node with the full history, or halts the machine.
  */
-export function readOnlyStore(store: Store<Tables>, guard: CommandGuard): ReadableStore<Tables> {
+export function readOnlyStore(store: Store<Tables, NoEvents, boolean>, guard: CommandGuard): ReadableStore<Tables> {
   const methods = store as unknown as Readonly<Record<string | symbol, (...args: readonly unknown[]) => unknown>>;
   const checkUse = (name: string): void => {
-    if (!guard.isInCommand || OF_STATE.has(name) || (store.floor === 1 && !OF_NODE.has(name))) return;
+    if (!guard.isInCommand || OF_STATE.has(name) || (store.retainedFrom === 1 && !OF_NODE.has(name))) return;
     throw guard.halt(`uses store.${name}, which is different on each node`, ADVICE);
   };
   const checked =
@@ -86,7 +80,6 @@ export function readOnlyStore(store: Store<Tables>, guard: CommandGuard): Readab
     lineage: { get: () => store.lineage, enumerable: true },
     head: { get: () => store.head, enumerable: true },
     lastErasure: { get: () => store.lastErasure, enumerable: true },
-    floor: { get: checked('floor', () => store.floor), enumerable: true },
     retainedFrom: { get: checked('retainedFrom', () => store.retainedFrom), enumerable: true },
   }) as unknown as ReadableStore<Tables>;
 }

@@ -136,7 +136,7 @@ export interface Fsm<S extends Tables, C extends Commands<S, E>, E extends Event
    * The read-only store: views, indexes, live queries, streams and history. In a handler, `now`, `read` and `lastBatch`
    * are safe; `stats`, `holders` and `batchOf` halt the machine, and other calls do if this node lacks any batch.
    */
-  readonly store: CheckableStore<S, E> & ForkMethod<S, E>;
+  readonly store: CheckableStore<S, E, false> & ForkMethod<S, E>;
   /** The index of the newest entry that was applied or restored; 0 if there is none. */
   readonly appliedIndex: number;
   /**

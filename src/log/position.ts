@@ -1,6 +1,5 @@
 import { MemoirError, show } from '../platform/errors.js';
 import { errorWithHint } from '../platform/hints.js';
-import type { Archive } from './history/archive.js';
 import type { ReadOnlyLog } from './log.js';
 
 /**
@@ -61,15 +60,17 @@ export interface OffsetHints {
 }
 
 interface Bounds extends Pick<ReadOnlyLog, 'floor' | 'head'> {
-  readonly archive?: Pick<Archive, 'asyncReadError'> | undefined;
+  readonly retainedFrom?: number;
   readonly hints?: OffsetHints | undefined;
 }
 
 /** The error for a batch that retention has removed, or that cannot be read synchronously. */
 export function compactedError(log: Bounds, requested: number, floor = log.floor): MemoirError {
-  const { head, archive } = log;
-  const needsAsync = archive?.asyncReadError(requested, floor);
-  if (needsAsync !== undefined) return needsAsync;
+  const { head, retainedFrom = floor } = log;
+  if (requested >= retainedFrom && requested < floor) {
+    const message = `batch ${requested} is only in the shared log, which this synchronous call cannot wait for`;
+    return new MemoirError('OffsetCompacted', message, { requested, floor, head });
+  }
   const reason = requested === 0 ? 'offset 0 has no batch' : `batch ${requested} has been removed`;
   const advice = log.hints?.adviceFor?.(requested) ?? 'Start there, or raise `keep` or `retain`';
   const message = `${reason}; the oldest readable batch is ${floor}. ${advice}`;

@@ -64,6 +64,8 @@ export interface PastReads {
   /** What a read-only store hides, since its definitions are older than the log. Another copy's store may lack it. */
   newerNames?(): readonly string[];
   converter(signal?: Abort): BatchConverter;
+  /** Reads a batch synchronously from memory or a folder, without copying it. @throws `OffsetCompacted` */
+  batchAt(offset: number): AnyBatch;
   batches(from: number, to: number): Promise<readonly AnyBatch[]>;
   /** Work for `workAt`. */
   readonly foldStream: <S>(view: ViewFacade, fold: StreamFold<S>) => Steps<DeciderState<S>>;

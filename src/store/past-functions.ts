@@ -41,7 +41,7 @@ export type TablesWith<S extends Tables, P extends readonly Projection[]> = P ex
  * reads, in time slices.
  *
  * On a shared log, the process first catches up if the Date is at or after its newest batch. If the database is
- * unreachable, the read waits or fails. Synchronous reads use the batches that have arrived.
+ * unreachable, the read waits or fails.
  *
  * A primary key lookup is cheap at any age, because the log is indexed. A scan or a count of an old state first loads
  * that table as it was. The store caches such tables, so a second read near the same moment is faster.
@@ -119,7 +119,7 @@ export function timeline<S extends Tables, E extends Events, A, const P extends 
 
 /** As `PastReads.workAt`. A user's wrapper of a store loads its whole state. */
 export function* workOnPast<A>(
-  store: Pick<ReadableStore<Tables>, 'asOfAsync'>,
+  store: Pick<ReadableStore<Tables>, 'asOf'>,
   point: number | Date | Position,
   work: PastWork<A>,
   options: PastWorkOptions,
@@ -127,12 +127,12 @@ export function* workOnPast<A>(
   const past = internalsOf(store)[PAST]?.();
   if (past !== undefined) return yield* past.workAt(point, work, options);
   const { label, signal } = options;
-  using view = yield* settled(store.asOfAsync(point, { label, ...(signal && { signal }) }));
+  using view = yield* settled(store.asOf(point, { label, ...(signal && { signal }) }));
   return yield* work(view as unknown as ViewFacade, () => 0);
 }
 
 function checkArguments(name: string, store: unknown, query: unknown): void {
-  if (typeof (store as Partial<ReadableStore<Tables>> | undefined)?.asOfAsync !== 'function')
+  if (typeof (store as Partial<ReadableStore<Tables>> | undefined)?.asOf !== 'function')
     throw new MemoirError('OptionInvalid', `${name} needs a store of memoir as its first argument`);
   if (typeof query !== 'function')
     throw new MemoirError('OptionInvalid', `the query of ${name} must be a function of a view, got ${show(query)}`);

@@ -23,7 +23,7 @@ export const storedHistory: SideOf = async (n) => {
   const store = await reopened(async (first) =>
     commitAll(await fill(first, rows, n), 3 * rows, (tx, i) => retitle(i % rows, i)(tx)),
   );
-  const read = async (i: number) => strictEqual((await store.historyAsync('tickets', (i * 7919) % rows)).length, 4);
+  const read = async (i: number) => strictEqual((await store.history('tickets', (i * 7919) % rows)).length, 4);
   return { measure: steps(100, read) };
 };
 

@@ -76,7 +76,7 @@ async function recomputedDifferences(
   to: number,
 ): Promise<readonly AnyChange[]> {
   if (tables.length === 0) return [];
-  return (await source.reading((store) => store.diffAsync(from, to, { tables }), tables)) as readonly AnyChange[];
+  return (await source.reading((store) => store.diff(from, to, { tables }), tables)) as readonly AnyChange[];
 }
 
 /** The net changes of the tables that are not recomputed, from one state to another, which may be older. */

@@ -172,7 +172,7 @@ export class Source {
       const gap = this.#gaps.findLast((one) => one.table === table && one.to >= from && one.isGuess !== true);
       if (gap !== undefined) throw staleError(gap, Math.max(gap.from, from));
     }
-    const read = (store: FollowingStore<Tables>) => store.historyAsync(table, key, { from });
+    const read = (store: FollowingStore<Tables>) => store.history(table, key, { from });
     const changes = await this.reading(read, [table]);
     this.missingSteps.check([table]);
     return changes as readonly RowChange<Row>[];

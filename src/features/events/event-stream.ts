@@ -72,10 +72,9 @@ export class LoggedStream {
 
   get floor(): number {
     // The log is complete, so no event has been removed.
-    if (this.#log.floor === 1) return 1;
+    if (this.#log.retainedFrom === 1) return 1;
     const first = this.#firstInMemory;
     const archived = first > 1 ? this.#archived() : undefined;
-    if (archived !== undefined && this.#log.retainedFrom === 1) return 1;
     return archived?.firstPosition(first - 1) ?? first;
   }
 
@@ -120,14 +119,8 @@ export class LoggedStream {
     const fields = { stream: name, requested: position, floor, head };
     const event = `event ${position} of the stream ${show(name)}`;
     if (archived === undefined && log.retainedFrom < log.floor) {
-      const advice =
-        this.#scan?.found === undefined
-          ? 'this log cannot be read synchronously. Use `transactAsync` or `streamAsync`'
-          : 'an erasure or a restore has outdated the loaded events. Call `streamAsync` again';
-      throw new MemoirError('OffsetCompacted', `${event} is not in memory, and ${advice}`, {
-        ...fields,
-        reason: 'AsyncReadNeeded',
-      });
+      const problem = 'is only in the shared log, which a dry run or a transaction of a fork cannot wait for';
+      throw new MemoirError('OffsetCompacted', `${event} ${problem}. Use \`transactAsync\` or \`run\``, fields);
     }
     const { cause, advice } = explainMissingEvents(log);
     const message = `${event} ${cause}; the oldest readable one is ${floor}. Start there, or ${advice}`;

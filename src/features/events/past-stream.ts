@@ -8,10 +8,11 @@ import { settled, type Steps } from '../../platform/async/steps.js';
 import { MemoirError } from '../../platform/errors.js';
 import { pastScope } from '../past-states/partial/state-walk.js';
 import type { ReadOptions } from '../past-states/past-types.js';
+import { EventReads, type OpenStream } from './async-stream.js';
 import { checkSavedState, type DecideOptions } from './decider.js';
 import type { EventParts } from './events-feature.js';
 import { skippedCheck } from './skipped-check.js';
-import { loadOlderEvents, openStream } from './stream-methods.js';
+import { openStream } from './stream-methods.js';
 import { StateStream, type AnyStream } from './stream-state/state-stream.js';
 import type { EventRow, StreamRow } from './stream-state/stream-tables.js';
 
@@ -32,9 +33,14 @@ export interface StreamFold<S> extends DeciderStateOptions<S> {
 
 /** Folds the events that a stream had at the offset of a view. */
 export function* foldPastStream<S>(parts: EventParts, view: ViewFacade, fold: StreamFold<S>): Steps<DeciderState<S>> {
-  const { by, from, signal } = fold;
   const opened = openStream(parts, fold.stream);
-  yield* settled(loadOlderEvents(parts, opened, signal));
+  return yield* settled(
+    new EventReads(parts, opened.logged, fold.signal).run(() => foldOpen(parts, view, opened, fold)),
+  );
+}
+
+function foldOpen<S>(parts: EventParts, view: ViewFacade, opened: OpenStream, fold: StreamFold<S>): DeciderState<S> {
+  const { by, from } = fold;
   const stream = mayHaveLostEvents(parts, opened.stream) ? streamIn(parts, view, opened.logged) : opened.stream;
   if (from !== undefined) {
     checkSavedState(from, stream);

@@ -13,7 +13,7 @@ export function warnOfReducedWindow({ settings, log, retention, retained }: Budg
   const { windowStart: floor } = retention;
   settings.warn('WindowReduced', { path: 'keep', floor, head: log.head, limit: heap.limit }, () => {
     const owner = settings.isFollower === true ? 'a store from `project`' : 'this store';
-    const older = retained.archive?.isSync === false ? 'can be read only asynchronously' : 'are dropped';
+    const older = retained.archive?.isSync === false ? 'must be read from the shared log' : 'are dropped';
     return (
       `the heap of ${mebibytes(heap.limit)} was nearly full, so ${owner} keeps only its last ` +
       `${log.head - floor + 1} batches in memory. Older ones ${older}, unless a reader holds them. Raise ` +

@@ -6,7 +6,7 @@ import { MemoirError, show } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import type { Steps } from '../../platform/async/steps.js';
 import type { PastStateParts } from './past-states-feature.js';
-import { evaluate, StateWalk, type Evaluation } from './partial/state-walk.js';
+import { StateWalk, type Evaluation } from './partial/state-walk.js';
 
 /** A function of a view. Any truthy result counts, as in `Array.prototype.find`. */
 export type Condition = (view: never) => unknown;
@@ -24,37 +24,17 @@ export function* firstWhere(
   start: Bound | undefined,
   pacer: Pacer,
 ): Steps<AnyFirstState | undefined> {
-  const { retained, engine, settings, bodyReads } = parts;
-  const pending = bodyReads.visible();
+  const { retained } = parts;
   const from =
     start === undefined ? defaultStart(parts, 'firstWhere', pacer) - 1 : yield* offsetUntil(parts, start, pacer);
-  const startsInPending = pending.some(({ batch }) => batch.offset === from);
-  if (!startsInPending) retained.checkState(from, pacer);
+  retained.checkState(from, pacer);
   checkCondition(condition);
-  const found = startsInPending ? undefined : yield* firstCommitted(parts, condition, from, pacer);
-  if (found !== undefined) return found;
-  for (const { batch, version } of pending) {
-    const { offset } = batch;
-    const state = { version, offset, tables: engine.tables, release() {} };
-    if (offset >= from && holds(parts, evaluate(parts, condition, state)))
-      return { offset, batch: offset === from ? undefined : batchForCaller(batch, settings.development) };
-  }
-  return undefined;
-}
-
-function* firstCommitted(
-  parts: PastStateParts,
-  condition: Condition,
-  from: number,
-  pacer: Pacer,
-): Steps<AnyFirstState | undefined> {
-  const { retained } = parts;
   const { head } = retained;
   const walk = new StateWalk(parts, condition, from, { label: 'firstWhere()' }, pacer);
   try {
-    if (holds(parts, yield* walk.evaluate())) return { offset: from, batch: undefined };
+    if (holds(parts, yield* walk.evaluate(), pacer)) return { offset: from, batch: undefined };
     for (let batch = yield* walk.toNextChange(head); batch !== undefined; batch = yield* walk.toNextChange(head)) {
-      if (!holds(parts, yield* walk.evaluate())) continue;
+      if (!holds(parts, yield* walk.evaluate(), pacer)) continue;
       // The walk's batch may be partial. Try memory first, since retention could remove it during a pause.
       const whole = retained.memory.find(batch.offset) ?? (yield* retained.reader(pacer).at(batch.offset));
       return { offset: batch.offset, batch: batchForCaller(whole, parts.settings.development) };
@@ -65,9 +45,12 @@ function* firstCommitted(
   }
 }
 
-/** @throws in a body, if the condition has read a table that lacks the body's writes */
-function holds({ bodyReads }: PastStateParts, { value, opened }: Evaluation): boolean {
-  const check = bodyReads.tableCheck();
+/**
+ * @throws in a body, if the condition has read a table that lacks the body's writes. An asynchronous search does not,
+ *   since only its first slice may run in the body.
+ */
+function holds({ bodyReads }: PastStateParts, { value, opened }: Evaluation, pacer: Pacer): boolean {
+  const check = pacer.isSync ? bodyReads.tableCheck() : undefined;
   if (check !== undefined) for (const table of opened) check(table);
   return Boolean(value);
 }

@@ -20,6 +20,19 @@ export function catchUpWith(sync: () => Promise<void>): (pacer: Pacer) => Promis
   return ({ signal }) => unlessAborted(sync(), signal, readAbortedError);
 }
 
+interface TimingParts extends Pick<StoreParts, 'transactions'> {
+  readonly settings: StoreParts['settings'] & { readonly machine?: { readonly isHosted?: boolean } | undefined };
+}
+
+/**
+ * True if a read of the past must be asynchronous, also without a signal. Replicated commands are the exception: a
+ * stored entry must keep its outcome, and its handler may have read the past through its node's store.
+ */
+export function isPastAsync({ settings, transactions }: TimingParts): boolean {
+  const isReplicated = transactions.isRunning && (settings.machine?.isHosted === true || settings.rules.version < 1);
+  return settings.hasAsyncPast && !isReplicated;
+}
+
 /** Reads the past in time slices, while the store is written to. */
 export class SlicedRead {
   readonly pacer: Pacer;

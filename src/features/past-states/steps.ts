@@ -12,7 +12,7 @@ import { checkedView } from '../../txn/reads/body-view.js';
 import type { PastStateParts } from './past-states-feature.js';
 import { invertChange } from '../../engine/tables/diff.js';
 import { PartialState } from './partial/partial-state.js';
-import { refusedStateError, type ViewFacade } from '../../engine/views/view.js';
+import type { ViewFacade } from '../../engine/views/view.js';
 import { RecomputedTables } from './recomputed/recomputed-tables.js';
 import { SlicedRead } from './sliced-read.js';
 
@@ -33,7 +33,6 @@ export function stepsOf(parts: PastStateParts, range: AnyStepsRange): Iterable<A
   checkOptions('steps', range, ['from', 'to']);
   for (const end of [range.from ?? 0, range.to]) parts.bodyReads.noteRead('steps', end);
   const offsets = runStepsNow(offsetsOf(parts, range, SYNC));
-  const pendingStep = pendingStepper(parts);
   const check = parts.bodyReads.tableCheck(range.from ?? 0) ?? parts.bodyReads.tableCheck(range.to);
   return {
     *[Symbol.iterator]() {
@@ -42,24 +41,10 @@ export function stepsOf(parts: PastStateParts, range: AnyStepsRange): Iterable<A
       const stepTo = stepper(parts, offsets, SYNC);
       for (const offset of each(offsets)) {
         if (stamp.hasDiverged) throw lineageChangedError(parts.log, lineage);
-        const step = pendingStep(offset) ?? runStepsNow(stepTo(offset));
+        const step = runStepsNow(stepTo(offset));
         yield* closingAfter(check ? { ...step, view: checkedView(parts.engine, step.view, check) } : step);
       }
     },
-  };
-}
-
-/** Returns a function that reads the step of a batch that is pending now, inside a body. It also works after that. */
-function pendingStepper({ bodyReads, log, views, settings }: PastStateParts): (offset: number) => AnyStep | undefined {
-  const { head } = log;
-  const pending = bodyReads.visible();
-  let isRefused = false;
-  if (pending.length > 0) void bodyReads.watch(pending.at(-1)!, () => (isRefused = true));
-  return (offset) => {
-    if (offset <= head) return undefined;
-    if (isRefused) throw refusedStateError(offset);
-    const view = bodyReads.asOf(offset, 'steps()') ?? runStepsNow(views.asOf(offset, 'steps()', SYNC));
-    return { batch: batchForCaller(pending[offset - head - 1]!.batch, settings.development), view };
   };
 }
 
@@ -68,8 +53,8 @@ export function stepsInSlices(
   parts: PastStateParts,
   range: AnyStepsRange & { readonly signal?: Abort },
 ): AsyncIterable<AnyStep> {
-  checkOptions('stepsAsync', range, ['from', 'to', 'signal']);
-  for (const end of [range.from ?? 0, range.to]) parts.bodyReads.noteRead('stepsAsync', end);
+  checkOptions('steps', range, ['from', 'to', 'signal']);
+  for (const end of [range.from ?? 0, range.to]) parts.bodyReads.noteRead('steps', end);
   const read = new SlicedRead(parts, range.signal);
   const bounds = copyGraph({ from: range.from, to: range.to });
   // The bounds resolve synchronously, except for a Date, or a missing `to` on a lagging background projection.

@@ -61,8 +61,8 @@ export interface TableStats<I extends string = string> {
 export interface StoreStats<S extends Tables = Tables> {
   /** The same as `store.head`. */
   readonly head: number;
-  /** The same as `store.floor`. */
-  readonly floor: number;
+  /** The same as `store.retainedFrom`. */
+  readonly retainedFrom: number;
   readonly tables: { readonly [N in keyof S & string]: TableStats<keyof IndexesOf<S[N]> & string> };
   /** The limits of the store and its tables, and how much of each is used. */
   readonly limits: readonly QuotaStats[];
@@ -168,7 +168,7 @@ export interface StatsParts extends TimerStatsParts {
 export function statsOf(parts: StatsParts): StoreStats {
   const { engine, log, retention, reconstruction, subscribers, liveQueries, outbox } = parts;
   const { head } = log;
-  const { floor, retainedFrom, archive } = parts.retained;
+  const { retainedFrom, archive } = parts.retained;
   const version = retention.versions.at(head);
   const timers = timerStats(parts);
   const rebuilds = parts.rebuilds.stats();
@@ -178,7 +178,7 @@ export function statsOf(parts: StatsParts): StoreStats {
   const tables = [...engine.tables.values()].filter((table) => table !== unused);
   return {
     head,
-    floor,
+    retainedFrom,
     tables: Object.fromEntries(tables.map((table) => [table.name, tableStats(table, version)])),
     limits: parts.quotas.stats(),
     log: { batches: head - log.floor + 1, bytes: retention.versions.bytesBetween(log.floor - 1, head) },

@@ -2,6 +2,8 @@ import type { AnswerOf, Commands, InputOf, RecordingOptions } from '../../featur
 import type { EventSchemas, LogPlan, NoEvents, Tables } from '../../core/facade.js';
 import type { User } from '../../features/sessions/caller.js';
 import type {
+  CheckableStore,
+  ForkMethod,
   Keep,
   CloseOptions,
   NamedConsumerMethods,
@@ -230,7 +232,7 @@ export interface ReleaseMethods<S extends Tables, C extends Commands<S, E>, E ex
    * `read`, it throws `LogRefused` for a table that differs in the active release. A subscription to such a table waits
    * for the activation instead.
    */
-  readonly store: Fsm<S, C, E>['store'] & NamedConsumerMethods;
+  readonly store: CheckableStore<S, E, true> & ForkMethod<S, E> & NamedConsumerMethods;
   /**
    * Runs a command on all nodes, once, and resolves when this node has applied it. If the leader changes meanwhile, the
    * node finds out whether the command was committed, and proposes it again if it was not. While another

@@ -1,5 +1,6 @@
 import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
 import type { TypeOf } from '../../codecs/values/codec.js';
+import type { Abort } from '../../platform/async/abort.js';
 import type { AnyEvent, Meta } from '../batch.js';
 
 /** An event of a stream, with the metadata of its batch. */
@@ -50,6 +51,20 @@ export interface EventStream<E extends Events = NoEvents> {
    *   other content in the meantime, `RangeInvalid`
    */
   read(range?: StreamRange): Iterable<StreamEvent<E>>;
+}
+
+/** The events of one stream as of the time of the call, on a store that may have to read a log. */
+export interface AsyncEventStream<E extends Events = NoEvents> extends Pick<EventStream<E>, 'name' | 'head'> {
+  /** The oldest readable position; `head + 1` if there is none. It increases as retention removes batches. */
+  readonly floor: Promise<number>;
+  /**
+   * The events, in the order of their positions, for `for await` or `Array.fromAsync`. A folder reads them as you take
+   * them. A shared log loads the whole stream once you need an event that is not in memory.
+   *
+   * @throws `RangeInvalid`. The iteration rejects with `OffsetCompacted` if events in the range have been removed,
+   *   `LineageChanged` if the store was restored to other content in the meantime, and `WaitAborted`.
+   */
+  read(range?: StreamRange & { readonly signal?: Abort }): AsyncIterable<StreamEvent<E>>;
 }
 
 /** A stream event of any type. */

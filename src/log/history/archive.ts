@@ -1,6 +1,5 @@
 import type { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import type { Key } from '../../codecs/keys/key.js';
-import type { MemoirError } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import type { Steps } from '../../platform/async/steps.js';
 import type { AnyBatch } from '../batch.js';
@@ -103,8 +102,6 @@ export interface Archive {
    * @throws `OffsetCompacted`
    */
   offsetAt(time: number, pacer: Pacer): Steps<number>;
-  /** The error for a batch below `floor` that only an asynchronous read can reach; undefined for other batches. */
-  asyncReadError(requested: number, floor: number): MemoirError | undefined;
   batchToUndo(offset: number, pacer: Pacer): Steps<BatchToUndo>;
   /** Like `batchToUndo`, but faster for many batches. */
   undoReader?(pacer: Pacer): (offset: number) => Steps<BatchToUndo>;

@@ -51,7 +51,7 @@ export interface StoredSource {
   /** The schema that a batch was written with, or that of the oldest batch if it is gone. Undefined if unknown. */
   schemaOfState(offset: number): Promise<SchemaMapping | undefined>;
   /** @param onLoaded called when `read` has returned nothing, and can be called again */
-  open(from: number, onLoaded: () => void, selection?: BatchSelection): StoredSourceReader;
+  open(onLoaded: () => void, selection?: BatchSelection): StoredSourceReader;
   /** Resolves when a restore or erasure that is under way has ended. */
   whenStable(): Promise<void>;
 }
@@ -113,7 +113,7 @@ export class Cursor {
     const before = plan.relay?.reader;
     const hasBegun = before !== undefined && before.#checkSearch === undefined;
     this.#next = hasBegun ? this.#takeOver(before, floor) : this.#begin(source, floor);
-    this.#stored = stored?.open(this.#next, () => this.onLoaded?.(), plan.selection);
+    this.#stored = stored?.open(() => this.onLoaded?.(), plan.selection);
     if (plan.relay !== undefined) plan.relay.reader = this;
   }
 

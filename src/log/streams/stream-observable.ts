@@ -1,5 +1,6 @@
 import type { Observable } from 'rxjs';
 
+import { detached } from '../../platform/async/async-context.js';
 import type { AnyBatch } from '../batch.js';
 import { Cursor, type Marker, type StreamPlan, type StreamSource } from './cursor.js';
 import type { Feed, Listener } from '../memory/feed.js';
@@ -7,14 +8,21 @@ import { GuardedObservable } from './guarded-observable.js';
 import type { OnError } from './guarded-subscriber.js';
 import type { SafeSink } from './safe-sink.js';
 
+interface ObserverParts {
+  readonly register: (cursor: Cursor) => () => void;
+  readonly onError: OnError;
+  readonly hasAsyncPast: boolean;
+}
+
 /**
- * A stream as an Observable: a subscriber receives the history, and then each new batch. History that is in memory
- * arrives at once, and history from the stored log as it is read.
+ * A stream as an Observable: a subscriber receives the history, and then each new batch. On a store in memory, the
+ * history arrives during `subscribe`. On a store that may have to read a log, it always arrives afterwards, so that a
+ * program behaves the same however much of the log is in memory.
  */
 export function observeStream(
   source: StreamSource,
   plan: StreamPlan,
-  { register, onError }: { readonly register: (cursor: Cursor) => () => void; readonly onError: OnError },
+  { register, onError, hasAsyncPast }: ObserverParts,
 ): Observable<AnyBatch | Marker> {
   return new GuardedObservable<AnyBatch | Marker>(onError, (sink) => {
     const { feed } = source;
@@ -22,9 +30,10 @@ export function observeStream(
     const listener = new ObservableListener(cursor, sink, feed.closed ? undefined : feed);
     const removes = [feed.add(listener), register(cursor), () => cursor.close()];
     cursor.onLoaded = () => listener.pump();
-    listener.pump();
-    // The store closed before the subscription: the subscriber receives the history and completes.
-    if (feed.closed) listener.end();
+    // If the store has closed, the subscriber receives the history and completes.
+    const start = (): void => (feed.closed ? listener.end() : listener.pump());
+    if (hasAsyncPast && plan.from !== undefined) void detached(() => Promise.resolve().then(start));
+    else start();
     return () => {
       for (const remove of removes) remove();
     };

@@ -6,7 +6,7 @@ export interface Pacer {
   readonly signal?: Abort | undefined;
   /** True if the work must not wait for a promise. */
   readonly isSync: boolean;
-  isDue(): boolean;
+  isDue(isLong?: boolean): boolean;
   /** Lets other work run. Rejects if this work has been cancelled. */
   pause(): Promise<void>;
 }

@@ -17,11 +17,6 @@ export interface StoredBatches {
   readonly schemaOfState?: StoredSource['schemaOfState'];
   /** The caller discards the cursor, and the batches read from it, after a restore or an erasure. */
   cursor(selection?: BatchSelection): StoredCursor;
-  /**
-   * Reads the batches from an offset on synchronously, if `keep` allows them in memory and they just have not been
-   * loaded. Undefined for older ones.
-   */
-  windowReader(from: number, selection?: BatchSelection): ((offset: number) => AnyBatch) | undefined;
   /** Resolves when a restore or erasure that is under way has ended. A read that fails because of one is repeated. */
   whenStable(): Promise<void>;
 }
@@ -66,30 +61,25 @@ export function storedSource(parts: StoredReaderParts): StoredSource {
     },
     deletesBatches: () => parts.stored.deletesBatches?.() ?? false,
     schemaOfState: async (offset) => await parts.stored.schemaOfState?.(offset),
-    open: (from, onLoaded, selection) => new StreamReader({ ...parts, selection }, from, onLoaded),
+    open: (onLoaded, selection) => new StreamReader({ ...parts, selection }, onLoaded),
     whenStable: () => parts.stored.whenStable(),
   };
 }
 
-/** Reads each batch of a stream from the nearest place: memory, the window that was not loaded, or the stored log. */
+/** Reads each batch of a stream from memory if it is there, and otherwise from the stored log. */
 class StreamReader implements StoredSourceReader {
   readonly #parts: StoredReaderParts;
   readonly #onLoaded: () => void;
   #reader: StoredReader | undefined;
-  /** Set if the stream begins with batches of the window that were not loaded when the store was opened. */
-  #readWindow: ((offset: number) => AnyBatch) | undefined;
 
-  constructor(parts: StoredReaderParts, from: number, onLoaded: () => void) {
+  constructor(parts: StoredReaderParts, onLoaded: () => void) {
     this.#parts = parts;
     this.#onLoaded = onLoaded;
-    if (from < parts.log.floor) this.#readWindow = parts.stored.windowReader(from, parts.selection);
   }
 
   read(offset: number): AnyBatch | undefined {
     const { log, feed, selection } = this.#parts;
     if (this.#reader?.isOver === true) this.close();
-    const unloaded = this.#readUnloaded(offset);
-    if (unloaded !== undefined) return unloaded;
     if (offset >= log.floor) return log.at(offset, selection);
     if (feed.closed) throw closedError(offset);
     this.#reader ??= new StoredReader(this.#parts, offset, this.#onLoaded);
@@ -99,17 +89,6 @@ class StreamReader implements StoredSourceReader {
   close(): void {
     this.#reader?.close();
     this.#reader = undefined;
-  }
-
-  /** Reads an unloaded batch of the window as if it were in memory: synchronously, even after the store has closed. */
-  #readUnloaded(offset: number): AnyBatch | undefined {
-    try {
-      if (offset < this.#parts.log.floor) return this.#readWindow?.(offset);
-    } catch {
-      // A restore may be under way. `StoredReader` waits for its end, and reports a fault that remains.
-    }
-    this.#readWindow = undefined;
-    return undefined;
   }
 }
 

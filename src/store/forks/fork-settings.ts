@@ -41,14 +41,14 @@ export function forkSettings(parent: FullParts, given: GivenOptions, clock: () =
   if (given.tables !== undefined) {
     warnOfOmitted(settings, given, own.warn);
     if (settings.releases?.isSingleStore === true) own.releases!.isSingleStore = true;
-    return { ...own, skippedEvents };
+    return { ...own, hasAsyncPast: true, skippedEvents };
   }
   // Indexes and projections may have changed since the parent was opened.
   const definitions = settings.isReadOnly ? own.definitions : definitionsOf(engine);
   const projections = projector?.definitionsAt(log.head) ?? [];
   const releases = settings.releases?.fork();
   releases?.adopt(settings.releases!);
-  return { ...own, skippedEvents, definitions, projections, releases };
+  return { ...own, hasAsyncPast: true, skippedEvents, definitions, projections, releases };
 }
 
 function checkGiven(given: GivenOptions): void {

@@ -78,13 +78,11 @@ export class ForkStore extends WritableStore<Tables, Events, false> implements H
   }
 
   override batch(...given: Parameters<Reader['batch']>) {
-    this.#checkOpen();
-    return super.batch(...given);
+    return this.#ifOpen(() => super.batch(...given)) as never;
   }
 
-  override history<R>(...given: Parameters<Reader['history']>) {
-    this.#checkOpen();
-    return super.history<R>(...given);
+  override history(...given: Parameters<Reader['history']>) {
+    return this.#ifOpen(() => super.history(...given)) as never;
   }
 
   override stream(name: string) {
@@ -92,14 +90,9 @@ export class ForkStore extends WritableStore<Tables, Events, false> implements H
     return super.stream(name);
   }
 
-  override async historyAsync<R>(...given: Parameters<Reader['historyAsync']>) {
+  async #ifOpen(read: () => Promise<unknown>): Promise<unknown> {
     this.#checkOpen();
-    return super.historyAsync<R>(...given);
-  }
-
-  override async streamAsync(...given: Parameters<Reader['streamAsync']>) {
-    this.#checkOpen();
-    return super.streamAsync(...given);
+    return read();
   }
 
   override erase(): Promise<never> {

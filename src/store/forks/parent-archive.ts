@@ -16,7 +16,6 @@ import {
 import type { AnyBatch } from '../../log/batch.js';
 import type { LogEntry } from '../../log/byte-log.js';
 import type { HistoryStamp } from '../../log/history/history-stamp.js';
-import type { MemoirError } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import { TimeSlice } from '../../platform/scheduling/time-slices.js';
 import { platform } from '../../platform/platform.js';
@@ -117,11 +116,6 @@ export class ParentArchive implements Archive, StoredBatches {
     return { find, load: async (offset) => find(offset) ?? runSteps(batches.at(offset)) };
   }
 
-  windowReader(from: number): ((offset: number) => AnyBatch) | undefined {
-    const { retained } = this.#parts;
-    return from < retained.windowFloor ? undefined : (offset) => retained.at(offset);
-  }
-
   /** The batches from the first one to `last`; undefined if not all are retained. */
   readOlder(last: number): BatchSequence | undefined {
     return this.floor > 1 ? undefined : readUpTo(this, last);
@@ -131,11 +125,6 @@ export class ParentArchive implements Archive, StoredBatches {
     const { log } = this.#parts;
     if (this.floor === log.floor || time >= log.timeOf(this.#origin)) return log.offsetAt(time);
     return yield* this.#parent.retained.offsetAt(time, pacer);
-  }
-
-  asyncReadError(requested: number, floor: number): MemoirError | undefined {
-    if (this.isSync || requested < this.floor - 1) return undefined;
-    return this.#parent.retained.archive?.asyncReadError(requested, floor);
   }
 
   *batchToUndo(offset: number, pacer: Pacer): Steps<BatchToUndo> {

@@ -17,6 +17,8 @@ export function adviceForEarlierStates({ name, from }: ProjectionDefinition): st
     `The history of the projection ${name} begins where it was built or loaded. For an earlier state, pass it in ` +
     'the option `projections` of `readAt` or `timeline` on the store that it follows';
   if (from === 'rows') return advice;
-  const other = "Or call `project` with a larger `keep` and no `snapshot`: that reaches back to the store's `floor`";
+  const other =
+    'Or call `project` with a larger `keep` and no `snapshot`: that reaches back to `retainedFrom`, or on a shared ' +
+    'log to the oldest batch in memory';
   return `${advice}. ${other}`;
 }

@@ -52,7 +52,7 @@ export interface FollowingOptions<S extends Tables, E extends Events = NoEvents>
  * exists, the store is empty and its `lineage` is `''`.
  */
 export interface FollowingStore<S extends Tables, E extends Events = NoEvents>
-  extends CheckableStore<S, E>, ForkMethod<S, E>, AsyncDisposable {
+  extends CheckableStore<S, E, true>, ForkMethod<S, E>, AsyncDisposable {
   /** Ends streams, live queries and `waitFor`. The last state remains readable. */
   close(): Promise<void>;
 }

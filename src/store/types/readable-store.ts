@@ -21,7 +21,7 @@ import type { Snapshot } from '../../features/snapshots/snapshot.js';
 import type { Parked } from '../../projections/building/parked-batches.js';
 import type { StoreStats } from '../../features/statistics/stats.js';
 import type { PastMethods } from '../../features/past-states/past-types.js';
-import type { CoreReadableStore } from '../../core/store-types.js';
+import type { PresentReads } from '../../core/store-types.js';
 
 /** Options of `project`. */
 export interface ProjectOptions {
@@ -52,8 +52,8 @@ export interface ProjectOptions {
   /** Batches folded per turn of the event loop. Default: 256. */
   readonly batches?: number;
   /**
-   * How much history the projection keeps. A build from the log computes that history, back to the store's `floor`,
-   * unless a projection that it reads was rebuilt or erased. Default: the store's `keep`, or else a window of 100,000
+   * How much history the projection keeps. A build from the log computes that history, back to the store's `retainedFrom`,
+   * or on a shared log to the oldest batch in memory, unless a projection that it reads was rebuilt or erased. Default: the store's `keep`, or else a window of 100,000
    * batches; if the log has outgrown the store's `keep`, only from the end of the build on.
    */
   readonly keep?: Keep;
@@ -80,14 +80,14 @@ export interface ProjectOptions {
  * store that it follows. It is rebuilt if that store is restored, or if it has `from: 'rows'` and misses deleted
  * batches. To build a projection on its tables, call its own `project`.
  *
- * An asynchronous read at a Date waits for the batches up to that time. A read without an upper bound waits for all
- * batches of the store. Synchronous reads show only what is folded.
+ * A read of the past at a Date waits for the batches up to that time. One without an upper bound waits for all
+ * batches of the store. `now`, `read` and `live` show only what is folded.
  *
  * Once an error has stopped it, all reads, waits, live queries and streams fail with `StoreClosed`. That error has the
  * reason `StoreFailed`, and `failure` as its `cause`. Only views that were open already remain readable. If a node
  * cannot build it for a new release, its waits and running streams get `failure` itself.
  */
-export interface ProjectedStore<S extends Tables> extends CheckableStore<S>, Disposable {
+export interface ProjectedStore<S extends Tables> extends CheckableStore<S, NoEvents, true>, Disposable {
   /** The number of batches that the projection has not folded yet. */
   readonly lag: number;
   /**
@@ -119,9 +119,19 @@ export interface ProjectedStore<S extends Tables> extends CheckableStore<S>, Dis
  * The read methods of a store: its current state, past states, and changes.
  *
  * @typeParam Time `Date` if a Date can bound a read wherever an offset does, as in every `CheckableStore`
+ * @typeParam IsAsync whether the reads of the past return promises. By default, both kinds of store fit, so await them.
  */
-export interface ReadableStore<S extends Tables, E extends Events = NoEvents, Time = never>
-  extends CoreReadableStore<S, E, Time>, PastMethods<S, E, Time>, StreamMethods<E>, ConsumeMethod<S, E, Policy, Time> {
+export interface ReadableStore<
+  S extends Tables,
+  E extends Events = NoEvents,
+  Time = never,
+  IsAsync extends boolean = boolean,
+>
+  extends
+    PresentReads<S, E, Time>,
+    PastMethods<S, E, Time, IsAsync>,
+    StreamMethods<E, IsAsync>,
+    ConsumeMethod<S, E, Policy, Time> {
   /**
    * Resolves once the store has the batch at an offset, and has delivered it to subscribers.
    *
@@ -148,7 +158,7 @@ export interface ReadableStore<S extends Tables, E extends Events = NoEvents, Ti
    * - Transactions queued for the log fail with `PendingFull`, unless you have set `pendingBytesMax`.
    * - While a snapshot or an erasure holds that much history, each commit waits up to a second for it.
    *
-   * `history`, `diff`, `streamAsync`, `erase`, `replay`, the undo of a range and the load of a past state fail with
+   * `history`, `diff`, the load of a stream, `erase`, `replay`, the undo of a range and the load of a past state fail with
    * `HistoryFull` and the reason `PastTooLarge` if they would fill over four fifths of the heap, alone or together.
    * Read shorter ranges.
    */
@@ -178,8 +188,8 @@ export interface ReadableStore<S extends Tables, E extends Events = NoEvents, Ti
   /**
    * Starts a projection that follows this store at its own pace, outside its transactions, with tables of its own.
    *
-   * An asynchronous read at a date waits for the batches up to that date. A read without an upper bound waits for all
-   * batches, as does the marker `caughtUp`. Synchronous reads show only what is folded.
+   * A read of the past at a date waits for the batches up to that date. One without an upper bound waits for all
+   * batches, as does the marker `caughtUp`. `now`, `read` and `live` show only what is folded.
    *
    * An erasure in its input removes the details of parked batches' errors. Once the projection has stopped, its
    * reads, waits, live queries and streams fail, and it stays in the metrics until you close it.
@@ -221,7 +231,11 @@ export interface CheckReport {
  * A `ReadableStore` that has subscriptions, and whose `check` can return a report. All stores of `memoir` are, but a
  * wrapper of yours need not be.
  */
-export interface CheckableStore<S extends Tables, E extends Events = NoEvents> extends ReadableStore<S, E, Date> {
+export interface CheckableStore<
+  S extends Tables,
+  E extends Events = NoEvents,
+  IsAsync extends boolean = boolean,
+> extends ReadableStore<S, E, Date, IsAsync> {
   /**
    * With `name`, `initial` or `after`: a subscription, whose position advances past a message when you call its `ack`.
    * Subscribing again redelivers the unacknowledged messages. It never delays the writer. The operator
@@ -254,8 +268,9 @@ export interface CheckableStore<S extends Tables, E extends Events = NoEvents> e
    * Returns an Observable of committed batches: by default only new ones; with `from`, first the batches in the log
    * from that offset on, then new ones, without gaps or duplicates. The writer waits for the subscriber.
    *
-   * A batch goes first to live queries, then to change streams in the order of subscription. Batches that are not in
-   * memory arrive asynchronously; if the store closes first, the error `StoreClosed` has the `offset` to resume at.
+   * A batch goes first to live queries, then to change streams in the order of subscription. A store in memory delivers
+   * its old batches during `subscribe`. A store that may have to read a log always delivers them after `subscribe` has
+   * returned: with `markers`, `caughtUp` says when they have arrived. If such a store closes first, the error `StoreClosed` has the `offset` to resume at.
    *
    * - If a reader of tables resumes across an erasure or a migration, `onError` gets `ErasureMissed` or `CopyOutdated`.
    *   The latter needs a stored batch from before the migration. If the reader keeps no copy, give its stream

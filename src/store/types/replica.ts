@@ -29,7 +29,7 @@ export interface ReplicaSource<S extends Tables, E extends Events = NoEvents> {
 /** A read-only copy of a store, and the methods that apply the original's batches to it. */
 export interface Replica<S extends Tables, E extends Events = NoEvents> extends Disposable {
   /** The read-only store with the replicated state. */
-  readonly store: CheckableStore<S, E> & ForkMethod<S, E>;
+  readonly store: CheckableStore<S, E, false> & ForkMethod<S, E>;
   /**
    * Applies the next batch, whose offset must be the replica's head plus 1. When the call returns, the batch is
    * readable and subscribers have received it.

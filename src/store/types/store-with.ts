@@ -8,18 +8,7 @@ import type { Position } from '../../log/position.js';
 import type { Appended, Body, Repeated, Transaction, TransactOptions, Unchanged } from '../../txn/transaction-types.js';
 import type { ReadableStore } from './readable-store.js';
 
-type Reads =
-  | 'lineage'
-  | 'head'
-  | 'floor'
-  | 'now'
-  | 'asOf'
-  | 'read'
-  | 'history'
-  | 'live'
-  | 'snapshotThenFollow'
-  | 'asOfAsync'
-  | 'historyAsync';
+type Reads = 'lineage' | 'head' | 'retainedFrom' | 'now' | 'asOf' | 'read' | 'history' | 'live' | 'snapshotThenFollow';
 
 /** The result of a transaction without an id. Its batch can have changes of any table, such as a projection's. */
 type Transacted<A> = Appended<Tables, A, Events> | Unchanged<A>;
@@ -31,8 +20,8 @@ type Transacted<A> = Appended<Tables, A, Events> | Unchanged<A>;
  *
  * To emit events, pass all event types of the store as `E`, since a stream can have any of them.
  *
- * It has the reads of states, the transactions and `undo`. `transact` returns a promise if `IsAsync` is true, as on a
- * stored log. By default, both kinds of store fit, so await the result.
+ * It has the reads of states, the transactions and `undo`. `transact`, `asOf` and `history` return promises if
+ * `IsAsync` is true, as on a stored log. By default, both kinds of store fit, so await the result.
  *
  * @example
  * ```ts
@@ -55,7 +44,7 @@ export interface StoreWith<
   S extends Tables,
   E extends Events = NoEvents,
   IsAsync extends boolean = boolean,
-> extends Pick<ReadableStore<S, E, Date>, Reads> {
+> extends Pick<ReadableStore<S, E, Date, IsAsync>, Reads> {
   /** Runs a transaction, as on any store. The rows in its `changes` have no types. */
   transact<A>(
     body: Body<S, A, E>,

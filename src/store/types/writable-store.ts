@@ -5,7 +5,6 @@ import type { Block, Policy } from '../../features/consumers/backpressure.js';
 import type { CheckedCommands, RunMethod, UncheckedCommands } from '../../features/commands/command-types.js';
 import type { Position } from '../../log/position.js';
 import type { VerifiedSnapshot } from '../../features/snapshots/verified-snapshot.js';
-import type { View } from '../../engine/views/view-types.js';
 import type { StoreEffects } from '../../features/effects/control-types.js';
 import type { CoreStore, TransactMethods, WriteMethods } from '../../core/store-types.js';
 import type { ForkOptions, RestoreOptions, StoreOptions } from './options.js';
@@ -20,7 +19,6 @@ import type {
   WithTable,
 } from '../../features/schema-changes/schema-change-types.js';
 import type { AsyncTransactMethod } from '../../features/async-transactions/async-types.js';
-import type { FirstState } from '../../features/past-states/past-types.js';
 import type { EraseMethod } from '../../features/erasure/erasure-types.js';
 import type { MergeMethod } from '../../features/merge/merge-types.js';
 import type { UndoMethod } from '../../features/undo/undo-types.js';
@@ -31,9 +29,9 @@ import type { LogPlan } from '../../log/byte-log.js';
 import type { CloseOptions } from '../close-options.js';
 
 /** The methods that all writable stores share. */
-export interface AnyStore<S extends Tables, E extends Events = NoEvents>
+export interface AnyStore<S extends Tables, E extends Events = NoEvents, IsAsync extends boolean = boolean>
   extends
-    CheckableStore<S, E>,
+    CheckableStore<S, E, IsAsync>,
     WriteMethods<S, E>,
     AsyncTransactMethod<S, E>,
     Rebuilding,
@@ -87,35 +85,33 @@ export interface AnyStore<S extends Tables, E extends Events = NoEvents>
 /**
  * A store in memory: transactions are synchronous. `S` has all its tables, also those of projections. A function that
  * needs only some of them takes a `StoreWith`.
+ *
+ * @typeParam HasAsyncPast true for a fork and for `openStore` with `sync`, whose reads of the past return promises.
+ *   Pass `boolean` for a function that takes those stores too.
  */
-export interface Store<S extends Tables, E extends Events = NoEvents>
-  extends AnyStore<S, E>, CoreStore<S, E>, UndoMethod<S, E, false>, MergeMethod<S, E>, SchemaMethods<S, E, 'memory'> {
-  changes: CheckableStore<S, E>['changes'];
+export interface Store<S extends Tables, E extends Events = NoEvents, HasAsyncPast extends boolean = false>
+  extends
+    AnyStore<S, E, HasAsyncPast>,
+    TransactMethods<S, E, false>,
+    Pick<CoreStore<S, E>, 'together'>,
+    UndoMethod<S, E, false>,
+    MergeMethod<S, E>,
+    SchemaMethods<S, E, HasAsyncPast extends true ? 'fork' : 'memory'>,
+    Disposable {
+  /** Ends streams and live queries. The store remains readable; writes throw `StoreClosed`. */
+  close(): void;
 }
 
 /** A store with a durable log, as `openStore` returns it: `transact` resolves once the batch is in the log. */
 export interface DurableStore<S extends Tables, E extends Events = NoEvents>
   extends
-    AnyStore<S, E>,
+    AnyStore<S, E, true>,
     TransactMethods<S, E, true>,
     UndoMethod<S, E, true>,
     MergeMethod<S, E>,
     SchemaMethods<S, E, 'durable'>,
     NamedConsumerMethods,
     AsyncDisposable {
-  /**
-   * Finds the first state in which a condition is true, as on any `ReadableStore`. With `from: 'log'`, it
-   * returns a promise and searches the whole stored log from its first batch, including batches that are not in memory.
-   * It rejects with `OffsetCompacted` if the log has removed batches: use `firstWhereAsync` with `from`.
-   */
-  firstWhere(
-    condition: (view: View<S>) => unknown,
-    options: { readonly from: 'log' },
-  ): Promise<FirstState<S, E> | undefined>;
-  firstWhere(
-    condition: (view: View<S>) => unknown,
-    options?: { readonly from?: number | Date | Position },
-  ): FirstState<S, E> | undefined;
   /**
    * Calls a handler for each batch, as on any `ReadableStore`. A durable store has one more policy:
    * `{ block: n }` makes writers wait for the consumer.
@@ -159,19 +155,14 @@ export interface DurableStore<S extends Tables, E extends Events = NoEvents>
  */
 export interface SyncStore<S extends Tables, E extends Events = NoEvents>
   extends
-    Store<S, E>,
+    Store<S, E, true>,
     Pick<DurableStore<S, E>, 'saveSnapshot' | 'waitForRebuilds'>,
     NamedConsumerMethods,
     AsyncDisposable {
-  /**
-   * Finds the first state in which a condition is true. With `from: 'log'`, it also searches the stored batches that
-   * are not in memory, and returns a promise.
-   */
-  readonly firstWhere: DurableStore<S, E>['firstWhere'];
   // These also have the signatures from `Store`, since the compiler cannot prove that the two are compatible.
-  readonly addIndex: SchemaMethods<S, E, 'sync'>['addIndex'] & Store<S, E>['addIndex'];
-  readonly dropIndex: SchemaMethods<S, E, 'sync'>['dropIndex'] & Store<S, E>['dropIndex'];
-  readonly addTable: SchemaMethods<S, E, 'sync'>['addTable'] & Store<S, E>['addTable'];
+  readonly addIndex: SchemaMethods<S, E, 'sync'>['addIndex'] & Store<S, E, true>['addIndex'];
+  readonly dropIndex: SchemaMethods<S, E, 'sync'>['dropIndex'] & Store<S, E, true>['dropIndex'];
+  readonly addTable: SchemaMethods<S, E, 'sync'>['addTable'] & Store<S, E, true>['addTable'];
   /** With `handover`, leaves the backlog of subscriptions to the next process. */
   // oxlint-disable-next-line typescript/no-misused-promises -- as below
   close(options: CloseOptions | undefined): Promise<void>;
@@ -224,7 +215,7 @@ export interface ForkMethod<S extends Tables, E extends Events = NoEvents> {
  * one, its timers cannot be merged. A fork closes and loses its data when its parent closes, erases, is restored or has
  * to load its log again.
  */
-export interface Fork<S extends Tables, E extends Events = NoEvents> extends Store<S, E> {
+export interface Fork<S extends Tables, E extends Events = NoEvents> extends Store<S, E, true> {
   /** The position in the parent at which the fork starts. */
   readonly origin: Position;
   /**
@@ -245,6 +236,7 @@ export interface Fork<S extends Tables, E extends Events = NoEvents> extends Sto
 /** The kinds of writable stores. */
 interface StoreOfKind<S extends Tables, E extends Events> {
   readonly memory: Store<S, E>;
+  readonly fork: Store<S, E, true>;
   readonly durable: DurableStore<S, E>;
   readonly sync: SyncStore<S, E>;
 }

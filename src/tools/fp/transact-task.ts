@@ -36,17 +36,17 @@ import type { Transacted } from './try-transact.js';
  * ```
  */
 export function transactTask<S extends Tables, L, A, V extends EventSchemas = NoEvents>(
-  store: Store<S, V> | DurableStore<S, V>,
+  store: Store<S, V, boolean> | DurableStore<S, V>,
   body: (tx: Transaction<S, V>) => E.Either<L, A>,
   options?: TransactOptions<S> & { readonly id?: undefined },
 ): TE.TaskEither<L | MemoirError, Appended<S, A, V> | Unchanged<A>>;
 export function transactTask<S extends Tables, L, A, V extends EventSchemas = NoEvents>(
-  store: Store<S, V> | DurableStore<S, V>,
+  store: Store<S, V, boolean> | DurableStore<S, V>,
   body: (tx: Transaction<S, V>) => E.Either<L, A>,
   options?: TransactOptions<S>,
 ): TE.TaskEither<L | MemoirError, Transacted<S, A, V>>;
 export function transactTask<S extends Tables, L, A, V extends EventSchemas = NoEvents>(
-  store: Store<S, V> | DurableStore<S, V>,
+  store: Store<S, V, boolean> | DurableStore<S, V>,
   body: (tx: Transaction<S, V>) => E.Either<L, A>,
   options: TransactOptions<S> = {},
 ): TE.TaskEither<L | MemoirError, Transacted<S, A, V>> {

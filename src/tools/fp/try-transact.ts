@@ -44,7 +44,7 @@ export type Transacted<S extends Tables, A, V extends EventSchemas = NoEvents> =
  * ```
  */
 export function tryTransact<S extends Tables, L, A, V extends EventSchemas = NoEvents>(
-  store: Store<S, V>,
+  store: Store<S, V, boolean>,
   body: (tx: Transaction<S, V>) => E.Either<L, A>,
   options: TransactOptions<S> = {},
 ): E.Either<L | MemoirError, Transacted<S, A, V>> {

@@ -4,7 +4,7 @@ import type { MemoirError } from '../../core/facade.js';
 import { internalsOf, SETUP } from '../../store/facade.js';
 import type { Answers, Bounds } from './answers.js';
 import { RequestProblem, type RequestParameters } from './request-parameters.js';
-import { oldestBatch, type Moment, type Source } from './source.js';
+import { type Moment, type Source } from './source.js';
 import type { SqlRunner } from './sql-runner.js';
 import type { StoreAccess } from './store-access.js';
 
@@ -48,7 +48,7 @@ export type Answer<N extends keyof Answers> = (
 ) => Answers[N] | Promise<Answers[N]>;
 
 export function boundsOf(source: Source): Bounds {
-  return { lineage: source.lineage, head: source.head, floor: oldestBatch(source), lastErasure: source.lastErasure };
+  return { lineage: source.lineage, head: source.head, floor: source.retainedFrom, lastErasure: source.lastErasure };
 }
 
 /** The name of a table that the request is about. */

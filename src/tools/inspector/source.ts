@@ -1,5 +1,20 @@
-import { runSteps, settled, type ChangeKind, type Explanation, type Meta } from '../../core/facade.js';
-import { internalsOf, PAST, workOnPast, type AnyStream, type StoreStats } from '../../store/facade.js';
+import {
+  runSteps,
+  settled,
+  type Abort,
+  type ChangeKind,
+  type EventSchemas,
+  type Explanation,
+  type Meta,
+} from '../../core/facade.js';
+import {
+  internalsOf,
+  PAST,
+  workOnPast,
+  type AsyncEventStream,
+  type EventStream,
+  type StoreStats,
+} from '../../store/facade.js';
 
 /** How many batches a search reads between two checks of its time limit. */
 export const BATCHES_AT_ONCE = 64;
@@ -13,18 +28,23 @@ export type Row = Readonly<Record<string, unknown>>;
 export interface Source {
   readonly lineage: string;
   readonly head: number;
-  readonly floor: number;
   readonly retainedFrom: number;
   readonly lastErasure: number;
-  batch(offset: number): AnyBatch;
-  stream(name: string): AnyStream;
-  streamAsync(name: string): Promise<AnyStream>;
-  historyAsync(table: string, key: unknown, range: { readonly from?: number }): Promise<readonly AnyRowChange[]>;
+  batch(offset: number): AnyBatch | Promise<AnyBatch>;
+  stream(name: string): SourceStream;
+  history(
+    table: string,
+    key: unknown,
+    range: { readonly from: number; readonly signal: Abort },
+  ): Promise<readonly AnyRowChange[]>;
   stats(): StoreStats;
   waitFor(offset: number, options: { readonly signal: AbortSignal }): Promise<void>;
   /** Only in stores that can be written. */
   undo?(batch: number, options: { readonly meta: Meta }): unknown;
 }
+
+/** An event stream of either kind of store. */
+export type SourceStream = EventStream<EventSchemas> | AsyncEventStream<EventSchemas>;
 
 /** A view, with its tables under their names. */
 export interface Moment {
@@ -91,11 +111,6 @@ export function readAt<A>(source: Source, point: number | Date, read: (moment: M
   return runSteps(workOnPast(source as never, point, work, { label: 'inspector' }));
 }
 
-/** The oldest offset that `batchesIn` can read. For a wrapped store, that is limited to what `batch` can return. */
-export function oldestBatch(source: Source): number {
-  return PAST in source ? source.retainedFrom : source.floor;
-}
-
 /** By table: the offset before which its states are recomputed. Empty if the past is read as it was recorded. */
 export function boundariesOf(source: Source): ReadonlyMap<string, number> {
   return internalsOf(source)[PAST]?.().boundaries() ?? new Map();
@@ -109,7 +124,7 @@ export function boundaryOf(source: Source, table: string): number {
 export async function batchesIn(source: Source, from: number, to: number): Promise<readonly AnyBatch[]> {
   const past = internalsOf(source)[PAST]?.();
   if (past !== undefined) return past.batches(from, to);
-  return Array.from({ length: to - from + 1 }, (_, i) => source.batch(from + i));
+  return Array.fromAsync({ length: to - from + 1 }, (_, i) => source.batch(from + i));
 }
 
 export async function batchAt(source: Source, offset: number): Promise<AnyBatch> {

@@ -84,7 +84,7 @@ const TOTALS: readonly (Omit<NumberMetric, 'read'> & {
     kind: 'gauge',
     unit: '{batch}',
     help: 'Offset of the oldest readable batch.',
-    read: ({ floor }) => floor,
+    read: ({ retainedFrom }) => retainedFrom,
   },
   {
     prometheus: 'memoir_log_size_bytes',

@@ -33,14 +33,10 @@ export class Comparison {
     const at = store.lastBatch()?.at;
     // Throw for a stale projection. `asOf` may recompute it, and the later batches would not continue from those rows.
     store.read((present) => [...layout.tables.keys()].map((name) => present[name]!.size));
-    const view = store.asOf(head, { label: LABEL });
-    try {
-      for (const [name, target] of layout.tables) {
-        const writer = this.#writers.get(target)!;
-        for (const row of view[name]!.scan()) await writer.add(rowValues(target, row as Row));
-      }
-    } finally {
-      view.close();
+    using view = await store.asOf(head, { label: LABEL });
+    for (const [name, target] of layout.tables) {
+      const writer = this.#writers.get(target)!;
+      for (const row of view[name]!.scan()) await writer.add(rowValues(target, row as Row));
     }
     return { lineage, offset: head, at, lastErasure };
   }

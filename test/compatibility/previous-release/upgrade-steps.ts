@@ -24,4 +24,35 @@ export interface Edit {
   readonly to: string;
 }
 
-export const EDITS: readonly Edit[] = [];
+const AWAIT = 'await `asOf`, `batch`, `batchOf`, `diff`, `history` and `firstWhere`';
+const FOR_AWAIT = 'loop with `for await` over `steps()` and `stream(name).read()`';
+
+export const EDITS: readonly Edit[] = [
+  { step: 'Remove `Async` from the names', from: /\.(history|firstWhere)Async\(/g, to: '.$1(' },
+  { step: AWAIT, path: 'docs/start/replay.md', from: /store\.(history|diff)\([^)]*\)(?=\.map)/g, to: '(await $&)' },
+  { step: AWAIT, path: 'docs/history/erasure.md', from: 'store.batch(1)', to: '(await $&)' },
+  {
+    step: AWAIT,
+    path: 'examples/recipes/login.ts',
+    from: /\[1, 2, 3\]\.map\(.*?store\.batch\(offset\)\)/g,
+    to: 'await Promise.all($&)',
+  },
+  { step: FOR_AWAIT, from: /for (?=\(const .* of (store\.stream|desk\.steps)\()/g, to: 'for await ' },
+  { step: FOR_AWAIT, from: /(?<=const \[oldest\] = )next\.stream.*\)(?=;)/g, to: 'await Array.fromAsync($&)' },
+  {
+    step: AWAIT,
+    path: 'examples/helpdesk/helpdesk.ts',
+    from: /function ((?:busiestMoment|historyOf)\(.*\)): (.*) \{$/gm,
+    to: 'async function $1: Promise<$2> {',
+  },
+  { step: AWAIT, path: 'examples/helpdesk/helpdesk.ts', from: /desk\s+\.history\([^)]*\)/g, to: '(await $&)' },
+  { step: AWAIT, path: 'examples/helpdesk/main.ts', from: /(busiestMoment|historyOf)\(desk/g, to: 'await $&' },
+  {
+    step: 'write `Store<S, E, boolean>`',
+    path: 'examples/bank/bank.ts',
+    from: "statement(bank: Pick<Bank, 'stream'>, id: string): readonly string[]",
+    to: "statement(bank: Pick<import('memoir').Store<{}, typeof events, boolean>, 'stream'>, id: string)",
+  },
+  { step: FOR_AWAIT, path: 'examples/bank/bank.ts', from: 'Array.from(bank.stream', to: 'Array.fromAsync(bank.stream' },
+  { step: FOR_AWAIT, from: 'of statement(bank', to: 'of await statement(bank' },
+];

@@ -62,7 +62,7 @@ it('the folder of a node opens with its history', async () => {
   cpSync(join(GOLDEN, 'node'), dir, { recursive: true });
   const { node, errors } = await follower({ log: fileLog({ dir }) });
   expect([node.stateHash(), errors]).toEqual([hash, []]);
-  const past = node.store.asOf(node.offsetOf(oldest)) as unknown as { tasks: { scan(): Iterable<object> } };
+  const past = (await node.store.asOf(node.offsetOf(oldest))) as unknown as { tasks: { scan(): Iterable<object> } };
   expect([...past.tasks.scan()]).toMatchObject([{ id: 'a', name: 'job a' }]);
 });
 
@@ -84,8 +84,8 @@ it('the folder of a node opens with its erased history', async () => {
   cpSync(join(GOLDEN, 'erased-node'), dir, { recursive: true });
   const { store } = (await follower({ log: fileLog({ dir }) }, erasing)).node;
   const offset = store.lastErasure;
-  const { meta, sequences } = store.batch(offset + 1);
-  expect(store.asOf(offset - 1).jobs.get('a')).toEqual({ id: 'a', name: 'erased' });
+  const { meta, sequences } = await store.batch(offset + 1);
+  expect((await store.asOf(offset - 1)).jobs.get('a')).toEqual({ id: 'a', name: 'erased' });
   expect(sequences).toEqual({ 'memoir.setting.erased-before': meta['index'] });
 });
 

@@ -56,7 +56,7 @@ it('lets every tab write, loses no update, and has the history after all have cl
   await tabs[1].saveSnapshot();
   await Promise.all(tabs.map((tab) => tab.close()));
   const later = await open('tabs');
-  expect([later.now().notes.get('n')?.edits, (await later.asOfAsync(5)).notes.get('n')?.edits]).toEqual([30, 4]);
+  expect([later.now().notes.get('n')?.edits, (await later.asOf(5)).notes.get('n')?.edits]).toEqual([30, 4]);
 });
 
 it('stores only the bytes of a view, not its whole buffer', async () => {

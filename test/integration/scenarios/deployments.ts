@@ -57,14 +57,14 @@ interface Place {
   readonly args: readonly string[];
 }
 
-function onLog(onError: OnError, emptyPlace: () => Place): Deployment {
+function onLog(onError: OnError, emptyPlace: () => Place, isYoung = false): Deployment {
   const backup = join(testFolder(), 'backup');
   let place = emptyPlace();
   let release: Release;
   let store: ShopStore | undefined;
   async function deploy(next: Release): Promise<void> {
     await store?.close();
-    store = await openStore({ ...definitionsOf(next), ...WINDOW, log: place.log, onError });
+    store = await openStore({ ...definitionsOf(next), ...(!isYoung && WINDOW), log: place.log, onError });
     release = next;
   }
   return {
@@ -81,18 +81,21 @@ function onLog(onError: OnError, emptyPlace: () => Place): Deployment {
   };
 }
 
-export function onFolder(onError: OnError, root = testFolder()): Deployment {
-  return onLog(onError, () => {
+/** @param isYoung true for the default window, which has all batches of a scenario */
+export function onFolder(onError: OnError, root = testFolder(), isYoung = false): Deployment {
+  const emptyPlace = () => {
     const dir = join(root, randomUUID());
     return { log: fileLog({ dir }), args: [dir] };
-  });
+  };
+  return onLog(onError, emptyPlace, isYoung);
 }
 
-export function onPostgres(onError: OnError, connectionString: string): Deployment {
-  return onLog(onError, () => {
+export function onPostgres(onError: OnError, connectionString: string, isYoung = false): Deployment {
+  const emptyPlace = () => {
     const name = randomUUID();
     return { log: postgresLog({ connectionString, name }), args: [connectionString, '--log', name] };
-  });
+  };
+  return onLog(onError, emptyPlace, isYoung);
 }
 
 /** A server of its own. The command line does not reach these logs, so a backup is a copy of the server's folder. */

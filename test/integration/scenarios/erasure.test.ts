@@ -93,8 +93,8 @@ it.each(DEPLOYMENTS)('an erasure removes only the versions that may hold erased 
 
   async function checkStores(): Promise<void> {
     for (const store of site.stores() as unknown as (typeof writer)[]) {
-      await expect(store.historyAsync('accounts', 'bob')).rejects.toMatchObject({ code: 'ProjectionStale' });
-      const history = await store.historyAsync('accounts', 'bob', { from: kept });
+      await expect(store.history('accounts', 'bob')).rejects.toMatchObject({ code: 'ProjectionStale' });
+      const history = await store.history('accounts', 'bob', { from: kept });
       expect(history.map(({ after }) => after?.paid)).toEqual([321]);
       expect(await readAt(store, kept, (db) => db.accounts.get('bob')?.paid)).toBe(321);
       await expect(readAt(store, removed, (db) => db.accounts.size)).rejects.toMatchObject({

@@ -45,6 +45,12 @@ const DEFAULT_DEPLOYMENTS: NamedDeployment[] = [
   ['in memory', 'memory', inMemory],
   ['on a folder', 'folder', onFolder],
   ['on PostgreSQL', 'PostgreSQL', (onError) => onPostgres(onError, connectionString)],
+  ['on a folder that fits into its window', 'folder', (onError) => onFolder(onError, testFolder(), true)],
+  [
+    'on a log in PostgreSQL that fits into its window',
+    'PostgreSQL',
+    (onError) => onPostgres(onError, connectionString, true),
+  ],
   ['in a tenant with a folder', 'tenant', (onError) => inTenant(onError, fileLogs({ dir: testFolder() }))],
   [
     'in a tenant on PostgreSQL',
@@ -73,6 +79,7 @@ const REFUSALS: Partial<Record<Column, Partial<Record<Task, Refusal>>>> = {
     'change the source of a chain': { says: /projection points.*call `rebuild`/ },
     'ask a new projection about the past': { says: /projection points.*open the store on its log/ },
     'deploy with an online rebuild': { says: /^rebuild: unknown option/ },
+    'read the past after a restart': { says: /the oldest readable batch is/ },
     'read the past after a restore': { says: /the oldest readable batch is 5/ },
   },
   'etcd, JetStream': {

@@ -1,6 +1,6 @@
 // The manual's main tasks. No scenario knows its deployment.
 // Each key is a row of the table in docs/reference/deployments.md.
-import { deciderStateAt, readAt, table, upgrade, type FactOf } from 'memoir';
+import { deciderStateAt, readAt, table, upgrade, type FactOf, type ViewOf } from 'memoir';
 import { commandOn } from 'memoir/commands';
 import { queryOn } from 'memoir/query';
 import { replay } from 'memoir/replay';
@@ -26,6 +26,30 @@ function nextPayments(site: Site, count: number) {
   );
 }
 
+const EMAILS = ['ada@school.example', 'ada@home.example', 'ada@work.example', 'ada@club.example'];
+
+/** Returns the offset of each batch. */
+const registerEmails = (site: Site) => Array.fromAsync(EMAILS, (email) => site.run('register', { id: 'ada', email }));
+
+/** Asks about Ada's addresses with each read of the past. */
+async function expectEmails(store: ShopStore, offsets: readonly number[]): Promise<void> {
+  const [from, second, to] = offsets as [number, number, number];
+  const emailIn = (db: ViewOf<ShopStore>) => db.customers.get('ada')?.email;
+  expect(await readAt(store, from, emailIn)).toBe(EMAILS[0]);
+  using view = await store.asOf(from);
+  expect(emailIn(view)).toBe(EMAILS[0]);
+  expect((await store.history('customers', 'ada')).map(({ after }) => after?.email)).toEqual(EMAILS);
+  expect(await store.diff(from, to, { tables: ['customers'] })).toMatchObject([
+    { before: { email: EMAILS[0] }, after: { email: EMAILS[2] } },
+  ]);
+  expect((await store.firstWhere((db) => emailIn(db) === EMAILS[1]))?.offset).toBe(second);
+  const stepped = await Array.fromAsync(store.steps({ from, to }), (step) => emailIn(step.view));
+  expect([...new Set(stepped)]).toEqual(EMAILS.slice(0, 3));
+  expect((await store.batch(from)).events).toMatchObject([{ data: { email: EMAILS[0] } }]);
+  const events = await Array.fromAsync(store.stream('registrations').read());
+  expect(events).toMatchObject(EMAILS.map((email) => ({ data: { email } })));
+}
+
 export const SCENARIOS = {
   async 'resume a named subscription'(site) {
     const store = await site.deploy(shop);
@@ -41,19 +65,13 @@ export const SCENARIOS = {
 
   async 'read the past'(site) {
     const store = await site.deploy(shop);
-    const emails = ['ada@school.example', 'ada@home.example', 'ada@work.example', 'ada@club.example'];
-    const offsets = [];
-    for (const email of emails) offsets.push(await site.run('register', { id: 'ada', email }));
+    await expectEmails(store, await registerEmails(site));
+  },
 
-    expect(await readAt(store, offsets[0]!, (db) => db.customers.get('ada')?.email)).toBe(emails[0]);
-    expect((await store.historyAsync('customers', 'ada')).map(({ after }) => after?.email)).toEqual(emails);
-    const changes = await store.diffAsync(offsets[0]!, offsets[2]!);
-    expect(changes.filter((change) => change.table === 'customers')).toMatchObject([
-      { before: { email: emails[0] }, after: { email: emails[2] } },
-    ]);
-    expect((await store.firstWhereAsync((db) => db.customers.get('ada')?.email === emails[1]))?.offset).toBe(
-      offsets[1],
-    );
+  async 'read the past after a restart'(site) {
+    await site.deploy(shop);
+    const offsets = await registerEmails(site);
+    await expectEmails(await site.deploy(shop), offsets);
   },
 
   async 'read the past state of a decider'(site) {
@@ -180,7 +198,7 @@ export const SCENARIOS = {
           expect(await readAt(store, offset, (db) => db.statements.get('ada')?.balances)).toEqual(
             balances.slice(0, i + 1),
           );
-        expect((await store.historyAsync('points', 'ada')).map(({ after }) => after?.amount)).toEqual(balances);
+        expect((await store.history('points', 'ada')).map(({ after }) => after?.amount)).toEqual(balances);
       }
     }
     await expectPast([1, 21]);
@@ -230,7 +248,7 @@ export const SCENARIOS = {
 
   async 'undo and redo'(site) {
     const store = await site.deploy({ ...shop, projections: [ordered()] });
-    const mistake = store.batch(await site.run('order', ada(4000)));
+    const mistake = await store.batch(await site.run('order', ada(4000)));
     for (const amount of [1, 20, 300]) await site.run('order', ada(amount));
 
     const undone = await store.undo(mistake);

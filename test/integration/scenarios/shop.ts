@@ -25,7 +25,7 @@ const register = command(
   Customer,
   (tx, customer) => {
     tx.customers.put(customer);
-    tx.emit('Registered', customer);
+    tx.emit('Registered', customer, { stream: 'registrations' });
   },
   { allow: true, personal: { table: 'customers', key: 'id', fields: { email: 'erased' } } },
 );

@@ -47,7 +47,7 @@ describe.each(cases)('a folder of %s with rows as %s', (format, name, codec) => 
     expect([...store.now().everything.scan()]).toStrictEqual([...expected.now().everything.scan()]);
     expect([...store.now()['odd-name'].scan()]).toStrictEqual([...expected.now()['odd-name'].scan()]);
     for (let offset = 1; offset <= expected.head; offset++)
-      expect(store.batch(offset)).toStrictEqual(expected.batch(offset));
+      expect(await store.batch(offset)).toStrictEqual(expected.batch(offset));
     expect(await store.transact((tx) => tx.nextId('s'))).toMatchObject({ result: 3 });
     expect(await store.transact(() => undefined, { id: 'step 1' })).toMatchObject({ repeated: true, offset: 2 });
     store.check();
@@ -89,9 +89,9 @@ describe.each([
     if (!withSnapshot) rmSync(join(dir, snapshot));
     const store = await openStore({ tables: eventTables, events: goldenEvents, log: fileLog({ dir, codec }) });
     for (let offset = 1; offset <= expected.head; offset++)
-      expect(store.batch(offset)).toStrictEqual(expected.batch(offset));
+      expect(await store.batch(offset)).toStrictEqual(expected.batch(offset));
     for (const stream of ['order o', '__proto__'])
-      expect([...store.stream(stream).read()]).toStrictEqual([...expected.stream(stream).read()]);
+      expect(await Array.fromAsync(store.stream(stream).read())).toStrictEqual([...expected.stream(stream).read()]);
     const next = await store.transact((tx) => tx.emit('Empty', {}, { stream: 'order o' }).position);
     expect(next).toMatchObject({ offset: expected.head + 1, result: 3 });
     store.check();
@@ -114,7 +114,7 @@ it.each([avro, json])(
     const dir = join(folder, `ids-${codec.name}`);
     cpSync(join(golden, 'ids-2', codec.name), dir, { recursive: true });
     await using store = await openStore({ tables: eventTables, log: fileLog({ dir, codec }) });
-    const batches = [1, 2, 3, 4].map((offset) => store.batch(offset));
+    const batches = await Array.fromAsync([1, 2, 3, 4], (offset) => store.batch(offset));
     expect(batches.map(({ hasGeneratedId }) => hasGeneratedId)).toEqual([undefined, true, true, undefined]);
     for (const { id, offset, changes } of batches)
       expect(await store.transact(() => undefined, { id: id! })).toMatchObject({ repeated: true, offset, changes });
@@ -133,7 +133,7 @@ it.each([avro, json])(
     await eraseSome(expected, (body, options) => expected.transact(body, options));
     await using store = await openStore({ tables: goldenTables, log });
     for (let offset = 1; offset <= 8; offset++) {
-      const { id, hasGeneratedId = false, ...batch } = store.batch(offset);
+      const { id, hasGeneratedId = false, ...batch } = await store.batch(offset);
       expect({ ...batch, id: hasGeneratedId ? undefined : id }).toStrictEqual(expected.batch(offset));
     }
     await store.erase({ table: 'everything', key: 'one' }, { keep: ['everything', 'odd-name', 'all:meta', 'all:ids'] });
@@ -158,8 +158,8 @@ describe.each(['4', '5'].flatMap((format) => [avro, json].map((codec) => [format
       const store = await openStore({ ...streamOptions, log: fileLog({ dir, codec }) });
       const to = format === '4' ? 'ada@example.org' : 'gone';
       const events = [2, 3, 4].map((n) => ({ position: n, meta: { actor: 'cron' }, data: { to, n } }));
-      expect([...store.stream('mail-1').read()]).toMatchObject(events);
-      expect(store.stream('mail-2')).toMatchObject({ head: 1, floor: 2 });
+      expect(await Array.fromAsync(store.stream('mail-1').read())).toMatchObject(events);
+      expect([store.stream('mail-2').head, await store.stream('mail-2').floor]).toEqual([1, 2]);
       await store.transact((tx) => tx.stream('mail-1').delete());
       await store.saveSnapshot();
       store.check();

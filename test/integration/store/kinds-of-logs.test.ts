@@ -62,8 +62,7 @@ describe.each(Object.entries(LOGS))('an old store in %s', (_, logOf) => {
     return store;
   }
   type Store = Awaited<ReturnType<typeof open>>;
-  const offsetsOf = async (store: Store, id: string) =>
-    (await store.historyAsync('cards', id)).map(({ offset }) => offset);
+  const offsetsOf = async (store: Store, id: string) => (await store.history('cards', id)).map(({ offset }) => offset);
 
   beforeEach(async () => {
     name = randomUUID();
@@ -83,11 +82,11 @@ describe.each(Object.entries(LOGS))('an old store in %s', (_, logOf) => {
   it.each([false, true])('has its rows, streams and states, with readOnly: %s', async (readOnly) => {
     const store = await open({ readOnly });
     expect(await offsetsOf(store, 'rare')).toEqual(RARE);
-    expect(Array.from((await store.streamAsync('rare')).read(), ({ offset }) => offset)).toEqual(RARE);
-    expect((await store.asOfAsync(59)).cards.get('rare')?.n).toBe(30);
-    expect((await store.asOfAsync(new Date(42_500))).cards.get('busy')?.n).toBe(42);
-    expect(await store.diffAsync(29, 30)).toMatchObject([{ before: { n: 1 }, after: { n: 30 } }]);
-    expect((await store.firstWhereAsync((db) => db.cards.get('rare')?.n === 60))?.offset).toBe(60);
+    expect(await Array.fromAsync(store.stream('rare').read(), ({ offset }) => offset)).toEqual(RARE);
+    expect((await store.asOf(59)).cards.get('rare')?.n).toBe(30);
+    expect((await store.asOf(new Date(42_500))).cards.get('busy')?.n).toBe(42);
+    expect(await store.diff(29, 30)).toMatchObject([{ before: { n: 1 }, after: { n: 30 } }]);
+    expect((await store.firstWhere((db) => db.cards.get('rare')?.n === 60))?.offset).toBe(60);
   });
 
   it('runs a decider on an old stream, in a served command and in `transactAsync`', async () => {
@@ -110,9 +109,9 @@ describe.each(Object.entries(LOGS))('an old store in %s', (_, logOf) => {
     await offsetsOf(reader, 'rare');
     await store.erase({ table: 'cards', key: 'rare' }, { fields: { owner: 'gone' } });
     await reader.waitFor(store.head);
-    const history = await store.historyAsync('cards', 'rare');
+    const history = await store.history('cards', 'rare');
     expect(history.map(({ after }) => after?.owner)).toEqual(['gone', 'gone', 'gone', 'gone']);
-    expect(await reader.historyAsync('cards', 'rare')).toEqual(history);
+    expect(await reader.history('cards', 'rare')).toEqual(history);
   });
 
   it('finds a row by the key that a migration gives it', async () => {
@@ -132,7 +131,7 @@ describe.each(Object.entries(LOGS))('an old store in %s', (_, logOf) => {
     await store.removeConsumer('audit');
     await store.transact((tx) => tx.cards.delete('busy'));
     await store.saveSnapshot();
-    await expect(store.historyAsync('cards', 'rare', { from: 20 })).rejects.toMatchObject({ code: 'OffsetCompacted' });
+    await expect(store.history('cards', 'rare', { from: 20 })).rejects.toMatchObject({ code: 'OffsetCompacted' });
   });
 
   it('fires a timer that became due while it was closed, and delivers its effect once', async () => {
@@ -155,7 +154,7 @@ it('reports blocks that were deleted from the middle of a log in PostgreSQL as d
   const log = LOGS.PostgreSQL('gap');
   await using store = await openStore({ tables, log, keep: { batches: 5 }, retain: 'all', onError: () => undefined });
   for (let n = 1; n <= 30; n++) await store.transact((tx) => tx.cards.put({ id: 'busy', owner: '', n }));
-  await store.historyAsync('cards', 'busy');
+  await store.history('cards', 'busy');
   await sql(databaseUrl, "delete from memoir_blocks where log = 'gap' and index = 10");
-  await expect(store.historyAsync('cards', 'busy')).rejects.toMatchObject({ code: 'Damaged' });
+  await expect(store.history('cards', 'busy')).rejects.toMatchObject({ code: 'Damaged' });
 });

@@ -34,19 +34,19 @@ const inBothCodecs = (names: readonly string[]) =>
 /** Compares a store with the file that describes it, writes to it, and opens it again. */
 async function expectWhole(open: () => ReturnType<typeof openLog>, description: string): Promise<void> {
   const store = await open();
-  expect(describeStore(store)).toBe(readFileSync(description, 'utf8'));
+  expect(await describeStore(store)).toBe(readFileSync(description, 'utf8'));
   store.check();
   const { head } = store;
-  const id = store.batch(head).id!;
+  const id = (await store.batch(head)).id!;
   expect(await store.transact(() => undefined, { id })).toMatchObject({ repeated: true, offset: head });
   await write(store, 2);
   await store.saveSnapshot();
   await write(store, 1);
-  const written = describeStore(store);
+  const written = await describeStore(store);
   await store.close();
 
   const again = await open();
-  expect(describeStore(again)).toBe(written);
+  expect(await describeStore(again)).toBe(written);
   again.check();
   await again.close();
 }
@@ -93,7 +93,7 @@ describe.each(inBothCodecs(releases.filter((name) => existsSync(join(golden, nam
       await downloadBackup(host, bucket, second, {});
       await using original = await openFolder(first, codec);
       await using restored = await openFolder(second, codec);
-      expect(describeStore(restored)).toBe(describeStore(original));
+      expect(await describeStore(restored)).toBe(await describeStore(original));
     });
   },
 );

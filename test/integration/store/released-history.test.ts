@@ -40,8 +40,8 @@ describe('a folder of 9f0e254', () => {
     await expect.poll(() => folder.files('index').length).toBeGreaterThanOrEqual(folder.files('log').length - 1);
     await store.close();
     await using again = await folder.open();
-    expect(again.history('accounts', 0).map(({ offset }) => offset)).toEqual(tens);
-    expect(again.asOf(15).accounts.get(0)?.cents).toBe(10);
+    expect((await again.history('accounts', 0)).map(({ offset }) => offset)).toEqual(tens);
+    expect((await again.asOf(15)).accounts.get(0)?.cents).toBe(10);
     expect(folder.errors).toEqual([]);
   });
 });
@@ -50,12 +50,12 @@ it('a read-only store uses the index files of an older memoir version, and a wri
   const folder = copyOf('ledger-indexed');
   const written = folder.contents('index');
   const store = await folder.open({ readOnly: true });
-  expect([...store.stream('account-0').read()].map(({ data }) => data.cents)).toEqual(tens);
-  expect(store.history('accounts', 0).map(({ offset }) => offset)).toEqual(tens);
+  expect((await Array.fromAsync(store.stream('account-0').read())).map(({ data }) => data.cents)).toEqual(tens);
+  expect((await store.history('accounts', 0)).map(({ offset }) => offset)).toEqual(tens);
   await store.close();
   expect(folder.contents('index').slice(0, written.length)).toEqual(written);
   await using writer = await folder.open();
   await expect.poll(() => folder.contents('index').filter((content) => written.includes(content))).toEqual([]);
-  expect(writer.history('accounts', 0).map(({ offset }) => offset)).toEqual(tens);
+  expect((await writer.history('accounts', 0)).map(({ offset }) => offset)).toEqual(tens);
   expect(folder.errors).toEqual([]);
 });

@@ -35,7 +35,7 @@ describe.each(cases)('$folder with rows as $codec.name, with its snapshot: $hasS
       { id: 'a', phone: 'tel of a', level: 1 },
       { id: 'b', phone: 'phone of b', level: 2, note: 'kept' },
     ]);
-    expect(dataIn('s')(store)).toEqual([{ sum: 1 }]);
+    expect(await dataIn('s')(store)).toEqual([{ sum: 1 }]);
     await store.close();
     await using older = await openRelease(first, log);
     expect(rowsOf('jobs')(older)).toEqual([

@@ -28,7 +28,7 @@ describe.each(cases)('$folder with rows as $codec.name', ({ folder, codec }) => 
       { key: 'repeats', at: 5200, repeat: 5000, meta: { by: 'ada' } },
     ]);
     await store.fireTimers();
-    expect(Array.from(store.stream('bell').read(), ({ data }) => data.no)).toEqual([1, 2, 4, 2]);
+    expect(await Array.fromAsync(store.stream('bell').read(), ({ data }) => data.no)).toEqual([1, 2, 4, 2]);
   });
 });
 
@@ -43,7 +43,7 @@ it.each([avro, json])(
       { key: 'waits', command: 'greet', input: { person: 'p1', name: 'Countess' } },
       { key: 'repeats', at: 5200 },
     ]);
-    expect(store.batch(3).meta).toEqual({
+    expect((await store.batch(3)).meta).toEqual({
       code: 'Unknown',
       outcome: 'rejected',
       timer: { at: 100, command: 'greet', key: 'rejected' },

@@ -41,7 +41,8 @@ it(
       const { rows, stateHash } = expected.after(head);
       expect(store.read((db) => [...db.items.scan()])).toStrictEqual(rows);
       expect(store.stateHash(head)).toBe(stateHash);
-      for (let offset = store.floor; offset <= head; offset++) expect(store.batch(offset).id).toBe(`n${offset}`);
+      for (let offset = store.retainedFrom; offset <= head; offset++)
+        expect((await store.batch(offset)).id).toBe(`n${offset}`);
       store.check();
       if (head > 0) {
         const repeat = await store.transact(() => undefined, { id: `n${head}` });

@@ -89,7 +89,7 @@ await test('backs up into an empty folder, and updates the backup while a reader
 });
 
 await test('erases a row from files that are open, and from the backup', async () => {
-  assert.equal(store.batch(2).changes[0].key, 'n2');
+  assert.equal((await store.batch(2)).changes[0].key, 'n2');
   assert.notDeepEqual(filesWith(dir, 'text of n2.'), []);
   await store.erase({ table: 'notes', key: 'n2' });
   await addNote(store, 'n33');

@@ -9,9 +9,10 @@ const commands = {
   },
   add: async (id) => (await addNote(store, id)).offset,
   /** Reads every batch, which leaves its file open. */
-  offsetsWith(text) {
-    const offsets = Array.from({ length: store.head + 1 - store.floor }, (_, i) => store.floor + i);
-    return offsets.filter((offset) => JSON.stringify(store.batch(offset).changes).includes(text));
+  async offsetsWith(text) {
+    const { retainedFrom, head } = store;
+    const batches = await Array.fromAsync({ length: head + 1 - retainedFrom }, (_, i) => store.batch(retainedFrom + i));
+    return batches.filter(({ changes }) => JSON.stringify(changes).includes(text)).map(({ offset }) => offset);
   },
   head: () => store.head,
   close: () => store.close(),

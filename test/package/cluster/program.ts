@@ -101,7 +101,7 @@ const calls = {
       return readRows(); // the activation has overtaken the first read
     }),
   hash: () => ({ index: node.appliedIndex, hash: node.stateHash() }),
-  jobsAt: (index: number) => [...node.store.asOf(node.offsetOf(index)).jobs.scan()],
+  jobsAt: async (index: number) => [...(await node.store.asOf(node.offsetOf(index))).jobs.scan()],
   deleteHistory: (before: number) => node.deleteHistory(before),
   erase: (key: string) => node.erase({ table: 'notes', key }),
   repair: () => node.repair(),

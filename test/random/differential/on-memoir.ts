@@ -88,7 +88,7 @@ class Run {
         return this.#diff(this.#offsetBefore(step.from), this.#offsetBefore(step.to));
       case 'history':
         return store
-          .history(step.table, keyOf(step.table, step.key) as never, { from: store.floor })
+          .history(step.table, keyOf(step.table, step.key) as never, { from: store.retainedFrom })
           .filter(({ offset }) => offset > this.#offsetBefore(this.#keep))
           .map(({ offset, kind, before, after }) => ({
             offset,

@@ -22,11 +22,11 @@ export async function expectEqual(
   store: ReadableStore<typeof bank.tables, typeof bank.events>,
   to = store.head,
 ) {
-  using view = store.asOf(to);
+  using view = await store.asOf(to);
   const users = [...view.users.scan()].map(({ id, email, cents }) => `${id}|${email}|${cents}`);
   expect(await site.sql('select id, email, cents from users')).toEqual(users.toSorted());
   const events: string[] = [];
-  for (let offset = store.floor; offset <= to; offset++)
-    events.push(...store.batch(offset).events.map(({ data }) => `${offset}|${data.by}|${data.cents}`));
+  for (let offset = store.retainedFrom; offset <= to; offset++)
+    events.push(...(await store.batch(offset)).events.map(({ data }) => `${offset}|${data.by}|${data.cents}`));
   expect(await site.sql('select _offset, "by", cents from "Paid"')).toEqual(events.toSorted());
 }

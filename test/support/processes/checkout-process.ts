@@ -60,7 +60,7 @@ await store.fireTimers();
 await store.effects.idle();
 
 const db = store.now();
-const metas = Array.from({ length: store.head }, (_, i) => store.batch(i + 1).meta);
+const metas = await Array.fromAsync({ length: store.head }, async (_, i) => (await store.batch(i + 1)).meta);
 const result = {
   orders: Object.fromEntries(Array.from(db.orders.scan(), ({ id, status }) => [id, status])),
   stock: db.stock.getOrThrow('lamp').count,

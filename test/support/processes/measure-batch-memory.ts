@@ -58,7 +58,7 @@ async function liveBytes(): Promise<number> {
   return least;
 }
 
-type AnyStore = Pick<Store<typeof tables>, 'batch' | 'stats'> & { transact: DurableStore<typeof tables>['transact'] };
+type AnyStore = Pick<DurableStore<typeof tables>, 'batch' | 'stats' | 'transact'>;
 
 async function measure(open: () => Promise<AnyStore>): Promise<void> {
   const store = await open();
@@ -80,8 +80,8 @@ async function fill(store: AnyStore, from: number, to: number): Promise<void> {
     await Promise.all(group);
     await new Promise<void>((resolve) => void setTimeout(resolve, 0));
   }
-  const oldRow = () => store.batch(to - 4 * SEGMENT).changes[0]!.after;
-  while (oldRow() === oldRow()) await new Promise((resolve) => void setTimeout(resolve, 10));
+  const oldRow = async () => (await store.batch(to - 4 * SEGMENT)).changes[0]!.after;
+  while ((await oldRow()) === (await oldRow())) await new Promise((resolve) => void setTimeout(resolve, 10));
 }
 
 // A snapshot that is being written would add its memory.

@@ -30,7 +30,7 @@ async function putShared(store: DurableStore<typeof tables>, count: number, char
 }
 
 /** Writes until the store refuses, three times over, and compacts it each time. */
-function fillAndCompact(store: Pick<CoreStore<typeof tables>, 'transact' | 'compact' | 'floor' | 'head'>): void {
+function fillAndCompact(store: Pick<CoreStore<typeof tables>, 'transact' | 'compact' | 'retainedFrom' | 'head'>): void {
   for (let round = 0; round < 3; round++) {
     const first = store.head + 1;
     try {
@@ -38,7 +38,7 @@ function fillAndCompact(store: Pick<CoreStore<typeof tables>, 'transact' | 'comp
     } catch (error) {
       reasons.add((error as MemoirError).code);
     }
-    reasons.add(store.floor === first ? 'no batch lost' : 'batches lost');
+    reasons.add(store.retainedFrom === first ? 'no batch lost' : 'batches lost');
     if (round > 0) reasons.add(store.head - first > 500 ? 'recovered' : 'refused early');
     store.compact(store.head + 1);
   }
@@ -103,11 +103,12 @@ const scenarios: Record<string, () => unknown> = {
     const store = await open();
     for (let i = 0; i < 450; i++) await store.transact((tx) => tx.docs.put(doc(1, i, 88_000)));
     hold(520);
-    const refusal = await store.historyAsync('docs', 1).catch((error: unknown) => error);
+    const refusal = await store.history('docs', 1).catch((error: unknown) => error);
     // The refused result is garbage, although its error is still in use.
     // Pages are small because Node 20, which uses 5 MB more than Node 26, has room for only about 70 changes.
     let count = 0;
-    for (let from = 1; from <= 200; from += 25) count += store.history('docs', 1, { from, to: from + 24 }).length;
+    for (let from = 1; from <= 200; from += 25)
+      count += (await store.history('docs', 1, { from, to: from + 24 })).length;
     reasons.add(count);
     options.onError(refusal);
     await store.close();
@@ -129,7 +130,7 @@ const scenarios: Record<string, () => unknown> = {
     if (store.head === 0) {
       for (let id = 0; id < 1250; id++) await store.transact((tx) => tx.docs.put(doc(id, id)));
       await store.transact((tx) => [...tx.docs.scan()].forEach(({ id }) => tx.docs.update(id, { views: 1 })));
-    } else reasons.add((await store.historyAsync('docs', 1000)).length);
+    } else reasons.add((await store.history('docs', 1000)).length);
     await store.close();
   },
   async 'a stream for each job'() {
@@ -141,7 +142,7 @@ const scenarios: Record<string, () => unknown> = {
       });
     }
     await store.saveSnapshot();
-    reasons.add([...store.stream('job-0-0').read()].length);
+    reasons.add((await Array.fromAsync(store.stream('job-0-0').read())).length);
     await store.close();
   },
   async 'an erasure beside half a heap'() {

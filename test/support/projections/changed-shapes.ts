@@ -140,11 +140,11 @@ export async function readAll(store: Store, states: States, random: TestRandom, 
   for (const { offset } of shuffled) check('get', offset, await readAt(store, offset, byKey));
   for (const { offset } of shuffled) {
     check('scan', offset, await readAt(store, offset, copyIn));
-    using view = await store.asOfAsync(offset);
+    using view = await store.asOf(offset);
     checkView('asOf', offset, view);
   }
   for (const range of [{ from: 1 }, { from: store.head, to: 1 }])
-    for await (const { batch, view } of store.stepsAsync(range)) checkView('steps', batch.offset, view);
+    for await (const { batch, view } of store.steps(range)) checkView('steps', batch.offset, view);
   for (const query of [copyIn, byKey]) {
     const points = new Map<number, ReturnType<typeof copyIn>>();
     await timeline(store, query, { from: 1, to: store.head }).forEach(({ offset, value }) => points.set(offset, value));

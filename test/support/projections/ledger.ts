@@ -198,22 +198,19 @@ export async function expectSamePast(
   await same('concurrent readAt', (one) => Promise.all(offsets.map((offset) => readAt(one, offset, rows))));
   for (let offset = from; offset <= to; offset++) await same(`readAt ${offset}`, (one) => readAt(one, offset, rows));
   for (const [i, offset] of offsets.entries()) {
-    await same(`asOfAsync ${offset}`, async (one) => {
-      using view = await one.asOfAsync(offset);
+    await same(`asOf ${offset}`, async (one) => {
+      using view = await one.asOf(offset);
       return rows(view);
     });
-    await same(
-      `diffAsync ${offset}`,
-      async (one) => new Set(await one.diffAsync(offset, offsets.at(i - 1)!, { tables: names })),
-    );
+    await same(`diff ${offset}`, async (one) => new Set(await one.diff(offset, offsets.at(i - 1)!, { tables: names })));
   }
   for (const range of [
     { from: from + 1, to },
     { from: to, to: from + 1 },
   ])
-    await same('stepsAsync', async (one) => {
+    await same('steps', async (one) => {
       const states = [];
-      for await (const { view } of one.stepsAsync(range)) states.push(rows(view));
+      for await (const { view } of one.steps(range)) states.push(rows(view));
       return states;
     });
   const points = (one: AnyStore, query: (db: View<Tables>) => unknown, options = {}) =>
@@ -227,15 +224,11 @@ export async function expectSamePast(
   for (const name of names) {
     await same(`timeline of ${name}`, (one) => points(one, (db) => db[name]!.get('a1')));
     await same(
-      `firstWhereAsync of ${name}`,
-      async (one) => (await one.firstWhereAsync((db) => db[name]!.size > 1, { from }))?.offset,
+      `firstWhere of ${name}`,
+      async (one) => (await one.firstWhere((db) => db[name]!.size > 1, { from }))?.offset,
     );
-    await same(`historyAsync of ${name}`, async (one) =>
-      (await one.historyAsync(name, 'a1', { from: from + 1 })).map(({ offset, before, after }) => [
-        offset,
-        before,
-        after,
-      ]),
+    await same(`history of ${name}`, async (one) =>
+      (await one.history(name, 'a1', { from: from + 1 })).map(({ offset, before, after }) => [offset, before, after]),
     );
   }
 }

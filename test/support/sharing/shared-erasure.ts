@@ -80,8 +80,9 @@ async function fill(store: Store, names = ['ada', 'grace']): Promise<void> {
 }
 
 /** The rows and batches that a store has in memory. */
-function memoryOf(store: Pick<Store, 'now' | 'batch' | 'head' | 'floor'>): string {
-  const batches = Array.from({ length: store.head + 1 - store.floor }, (_, i) => store.batch(store.floor + i));
+async function memoryOf(store: Pick<Store, 'now' | 'batch' | 'head' | 'stats'>): Promise<string> {
+  const { head } = store;
+  const batches = await Array.fromAsync({ length: store.stats().log.batches }, (_, i) => store.batch(head - i));
   return JSON.stringify([[...store.now().people.scan()], batches]);
 }
 
@@ -128,7 +129,7 @@ export function sharedErasure(create: () => ErasableLog): void {
     second
       .changes({ erasures: 'handled' })
       .subscribe({ next: ({ offset }) => seen.push(offset), error: (error) => seen.push(error) });
-    expect([await log.content(), memoryOf(second)].join()).toMatch(/ada@.*ada@/s);
+    expect([await log.content(), await memoryOf(second)].join()).toMatch(/ada@.*ada@/s);
 
     const { offset, batches, files, notReached } = await eraseAsAdvised(first, rowOf('ada'), options);
     expect([offset, batches, files.rewritten.length]).toEqual([5, [1, 2], 3]);
@@ -136,7 +137,7 @@ export function sharedErasure(create: () => ErasableLog): void {
     await visit(first, 'grace');
     await Promise.all([second.sync(), reader.waitFor(first.head)]);
     const third = await open(log, { writers });
-    for (const text of [await log.content(), ...[first, second, third, reader].map(memoryOf)]) {
+    for (const text of [await log.content(), ...(await Array.fromAsync([first, second, third, reader], memoryOf))]) {
       expect(text).not.toContain('ada@example');
       expect(text).toContain('grace@');
     }
@@ -166,7 +167,7 @@ export function sharedErasure(create: () => ErasableLog): void {
     for (const store of [...stores, await join()]) {
       await store.sync();
       store.check();
-      expect(memoryOf(store)).not.toMatch(/(ada|grace|edsger)@example/);
+      expect(await memoryOf(store)).not.toMatch(/(ada|grace|edsger)@example/);
       expect([store.now().people.get('alan-id')!.visits, store.stateHash()]).toEqual([visits, stores[0]!.stateHash()]);
     }
     expect(await log.content()).not.toMatch(/(ada|grace|edsger)@example/);
@@ -204,7 +205,7 @@ export function sharedErasure(create: () => ErasableLog): void {
     await eraseAsAdvised(first, rowOf('ada'));
     held.release();
     await late.sync();
-    expect(memoryOf(late)).not.toMatch(ADA);
+    expect(await memoryOf(late)).not.toMatch(ADA);
     expect([late.stateHash(), errors]).toEqual([first.stateHash(), []]);
   });
 
@@ -321,6 +322,6 @@ export function sharedErasure(create: () => ErasableLog): void {
     await second.sync();
     held.release();
     await copying.catch(() => undefined);
-    expect([await log.content(), memoryOf(second)].join()).not.toContain('ada@example');
+    expect([await log.content(), await memoryOf(second)].join()).not.toContain('ada@example');
   });
 }

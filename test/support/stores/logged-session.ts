@@ -105,18 +105,18 @@ export class Session {
     const { store } = this;
     expect(store.head).toBe(this.#world.states.length - 1);
     this.look(store.head);
-    for (let offset = store.floor; offset <= store.head; offset++) {
+    for (let offset = store.retainedFrom; offset <= store.head; offset++) {
       const batch = this.#world.given.get(offset);
-      if (batch !== undefined) expect(store.batch(offset)).toStrictEqual(batch);
+      if (batch !== undefined) expect(await store.batch(offset)).toStrictEqual(batch);
     }
     store.check();
     let last = store.head;
+    let lastAt = store.lastBatch()?.at ?? 0;
     store.changes().subscribe(({ offset, at }) => {
       expect(offset).toBe(++last);
       expect(offset).toBeLessThanOrEqual(medium.floor + medium.entries.length - 1);
-      expect(at).toBeGreaterThanOrEqual(
-        store.head > store.floor && offset > store.floor ? store.batch(offset - 1).at : at,
-      );
+      expect(at).toBeGreaterThanOrEqual(lastAt);
+      lastAt = at;
       this.look(offset);
       const nested = this.#closing ? undefined : this.#nested.shift();
       if (nested !== undefined) this.call(nested);
@@ -142,19 +142,23 @@ export class Session {
     return log;
   }
 
-  /** Compares the state at an offset with the model. It may be compacted. */
+  /** Compares the state at an offset with the model. It may be compacted. The session waits for that when it ends. */
   look(offset: number): void {
+    this.#promises.push(this.#look(offset));
+  }
+
+  async #look(offset: number): Promise<void> {
     const { store } = this;
     const expected = sortedByN(this.#world.states[offset]!);
     let view;
     try {
-      view = store.asOf(offset);
+      view = await store.asOf(offset);
     } catch (error) {
       expect(error).toMatchObject({ code: 'OffsetCompacted', requested: offset });
       const { floor } = error as MemoirError;
       expect(floor).toBeGreaterThan(offset + 1);
-      expect(floor).toBe(store.floor);
-      store.asOf(floor! - 1).close();
+      expect(floor).toBeLessThanOrEqual(store.retainedFrom);
+      (await store.asOf(store.retainedFrom - 1)).close();
       return;
     }
     expect([...view.items.scan('byN')]).toEqual(expected);

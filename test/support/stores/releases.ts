@@ -31,7 +31,8 @@ export const emit =
   (store: Store) =>
     store.transact((tx) => tx.emit(type, data, { stream }));
 
-export const dataIn = (stream: string) => (store: Store) => Array.from(store.stream(stream).read(), (one) => one.data);
+export const dataIn = (stream: string) => (store: Store) =>
+  Array.fromAsync(store.stream(stream).read(), (one) => one.data);
 
 /** Without tables of its own, a release has the table `other`. */
 export async function openRelease(release: Release, log: LogPlan) {

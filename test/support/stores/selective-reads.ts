@@ -142,7 +142,7 @@ export async function compareTimelines(store: Store): Promise<void> {
     };
     const points = timeline(store as never, query as never, { from: 1, to: store.head });
     expect(await lastValueFrom(points.pipe(toArray()))).toMatchObject(expected);
-    const found = await store.firstWhereAsync((db) => query(db) === 2);
+    const found = await store.firstWhere((db) => query(db) === 2);
     expect(found?.batch).toEqual(
       batches.find(({ offset }) => offset === expected.find(({ value }) => value === 2)?.offset),
     );

@@ -321,8 +321,8 @@ export class StoreSimulation {
     const { faults, isDown } = this.#disk;
     if (isDown) return;
     this.#disk.faults = () => undefined;
-    for (let offset = store.floor; offset <= store.head; offset++) {
-      const { id } = store.batch(offset);
+    for (let offset = store.retainedFrom; offset <= store.head; offset++) {
+      const { id } = await store.batch(offset);
       check(id === transactions[offset - start - 1]?.id, `batch ${offset} differs from the submitted one`);
     }
     this.#disk.faults = faults;

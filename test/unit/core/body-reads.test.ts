@@ -3,6 +3,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 
 import { createStore, openStore, readAt, readStale, table, type DurableStore } from '../../../src/entries/index.js';
 import { sharedLog } from '../../../src/entries/log-shared.js';
+import { rejectionOf } from '../../support/assertions/thrown-errors.js';
 import { BlockMedium } from '../../support/logs/memory-block-store.js';
 import { MemoryMedium } from '../../support/logs/memory-byte-log.js';
 import { LaggingConnection } from '../../support/sharing/lagging-connection.js';
@@ -41,71 +42,95 @@ async function inBody<A>(store: Store, read: () => A): Promise<A> {
 }
 
 const guestsIn = (db: ReturnType<Store['now']>) => [...db.rooms.scan()].map(({ guest }) => guest);
-const ofRooms = (changes: ReturnType<Store['diff']>) =>
+const ofRooms = (changes: Awaited<ReturnType<Store['diff']>>) =>
   changes.filter((change) => (change.table as string) === 'rooms');
 const bounds = [0, 1, 2, 3, 4];
 const READS: Record<string, (store: Store) => unknown> = {
   head: (store) => store.head,
   now: (store) => [store.now().offset, guestsIn(store.now())],
   read: (store) => store.read(guestsIn),
-  asOf: (store) => bounds.map((offset) => guestsIn(store.asOf(offset))),
-  'asOf a date': (store) => bounds.map((offset) => store.asOf(new Date(offset * 1000 + 1)).offset),
-  stream: (store) => ['state', 'logged'].map((name) => [...store.stream(name).read()].map(({ data }) => data)),
-  batch: (store) => [store.batch(1).id, store.batch(3).id, store.lastBatch()?.id],
-  batchOf: (store) => ['ada', 'cy', 'eve'].map((id) => store.batchOf(id)?.offset),
-  history: (store) =>
-    [{}, { to: 1 }, { to: 3 }, { from: 3 }, { from: 5 }, { from: new Date(2500) }, { to: new Date(2500) }].map(
-      (range) => store.history('rooms', 'blue', range).map(({ offset, before, after }) => [offset, before, after]),
-    ),
-  diff: (store) => bounds.flatMap((from) => bounds.map((to) => new Set(ofRooms(store.diff(from, to))))),
-  steps: (store) =>
-    [{}, { from: 3 }, { from: 5 }, { from: 4, to: 1 }, { to: 2 }, { from: new Date(2500) }, { to: new Date(3000) }].map(
-      (range) => Array.from(store.steps(range), ({ batch, view }) => [batch.id, guestsIn(view)]),
-    ),
-  firstWhere: (store) =>
-    [0, 1, 3, 4, new Date(3500)].flatMap((from) =>
-      ['ada', 'cy', 'di', 'own'].map((guest) => {
-        const found = store.firstWhere((db) => guestsIn(db).includes(guest), { from });
-        return [found?.offset, found?.batch?.id];
-      }),
-    ),
+  lastBatch: (store) => store.lastBatch()?.id,
+  'head of a stream': (store) => ['state', 'logged'].map((name) => store.stream(name).head),
   stateHash: (store) => [undefined, new Date(2500), ...bounds].map((point) => store.stateHash(point)),
 };
 
+/** Starts all reads before it waits for one, so that they all begin inside the body. */
+const all = <A>(items: readonly A[], read: (item: A) => Promise<unknown>) => Promise.all(items.map(read));
+const PAST_READS: Record<string, (store: Store) => Promise<unknown>> = {
+  asOf: (store) => all(bounds, async (offset) => guestsIn(await store.asOf(offset))),
+  'asOf a date': (store) => all(bounds, async (offset) => (await store.asOf(new Date(offset * 1000 + 1))).offset),
+  stream: (store) => all(['state', 'logged'], (name) => Array.fromAsync(store.stream(name).read(), ({ data }) => data)),
+  batch: (store) => all([1, 3], async (offset) => (await store.batch(offset)).id),
+  batchOf: (store) => all(['ada', 'cy', 'eve'], async (id) => (await store.batchOf(id))?.offset),
+  history: (store) =>
+    all(
+      [{}, { to: 1 }, { to: 3 }, { from: 3 }, { from: 5 }, { from: new Date(2500) }, { to: new Date(2500) }],
+      async (range) =>
+        (await store.history('rooms', 'blue', range)).map(({ offset, before, after }) => [offset, before, after]),
+    ),
+  diff: (store) => all(bounds, (from) => all(bounds, async (to) => new Set(ofRooms(await store.diff(from, to))))),
+  steps: (store) =>
+    all(
+      [{}, { from: 3 }, { from: 5 }, { from: 4, to: 1 }, { to: 2 }, { from: new Date(2500) }, { to: new Date(3000) }],
+      (range) => Array.fromAsync(store.steps(range), ({ batch, view }) => [batch.id, guestsIn(view)]),
+    ),
+  firstWhere: (store) =>
+    all([0, 1, 3, 4, new Date(3500)], (from) =>
+      all(['ada', 'cy', 'di', 'eve'], async (guest) => {
+        const found = await store.firstWhere((db) => guestsIn(db).includes(guest), { from });
+        return [found?.offset, found?.batch?.id];
+      }),
+    ),
+};
+
+/** Expects the same result from a store in memory, and from a durable one on which three of four batches are pending. */
+async function expectAsInMemory(read: (store: Store) => Promise<unknown>): Promise<void> {
+  let time = 0;
+  const clock = () => time;
+  async function run(store: Store): Promise<unknown> {
+    time = 1000;
+    await book(store, 'blue', 'ada');
+    const later = [
+      ['blue', 'bo'],
+      ['red', 'cy'],
+      ['blue', 'di'],
+    ] as const;
+    for (const [id, guest] of later) {
+      time += 1000;
+      void book(store, id, guest);
+    }
+    return read(store);
+  }
+  const inMemory = await run(createStore({ ...definitions, clock }) as unknown as Store);
+  expect(await run((await open({ clock })).store)).toEqual(inMemory);
+}
+
 describe('a read through the store inside a body', () => {
   it.each(Object.entries(READS))('gives the same %s as in memory, while batches are pending', async (_, read) => {
-    let time = 0;
-    const clock = () => time;
-    async function run(store: Store): Promise<unknown> {
-      time = 1000;
-      await book(store, 'blue', 'ada');
-      const later = [
-        ['blue', 'bo'],
-        ['red', 'cy'],
-        ['blue', 'di'],
-      ] as const;
-      for (const [id, guest] of later) {
-        time += 1000;
-        void book(store, id, guest);
-      }
-      return inBody(store, () => read(store));
-    }
-    const inMemory = await run(createStore({ ...definitions, clock }) as unknown as Store);
-    expect(await run((await open({ clock })).store)).toEqual(inMemory);
+    await expectAsInMemory((store) => inBody(store, () => read(store)));
   });
+
+  it.each(Object.entries(PAST_READS))(
+    'waits for pending batches, and gives the same %s as in memory',
+    async (_, read) => {
+      await expectAsInMemory(async (store) => (await store.transact(() => ({ seen: read(store) }))).result.seen);
+    },
+  );
 
   it('refuses an offset after the pending batches', async () => {
     const { store } = await open();
     void book(store, 'blue', 'ada');
-    const reads: (() => unknown)[] = [
-      () => store.asOf(2),
-      () => store.steps({ to: 2 }),
-      () => store.firstWhere(() => true, { from: 2 }),
-      () => store.stateHash(2),
-      () => store.follow({ from: 3 }),
-    ];
+    const reads: (() => unknown)[] = [() => store.stateHash(2), () => store.follow({ from: 3 })];
     for (const read of reads) expect(() => store.with(read)).toThrow('does not exist yet');
     expect(() => store.follow({ from: 2 })).toThrow('is pending');
+    const pastReads: (() => Promise<unknown>)[] = [
+      () => store.asOf(2),
+      () => store.batch(2),
+      async () => Array.fromAsync(store.steps({ to: 2 })),
+      () => store.firstWhere(() => true, { from: 2 }),
+    ];
+    const started = store.with(() => pastReads.map((read) => read())).result!;
+    await all(started, (read) => expect(read).rejects.toThrow('does not exist yet'));
     await store.waitFor(1);
   });
 
@@ -142,15 +167,11 @@ describe('a read through the store inside a body', () => {
   it('can iterate its steps after the body, before and after their commit', async () => {
     const { store } = await open();
     const earlier = book(store, 'blue', 'ada');
-    const { steps, later } = store.with(() => ({
-      steps: store.steps(),
-      later: store.stepsAsync({ to: store.head }),
-    })).result!;
-    const guests = () => Array.from(steps, ({ view }) => guestsIn(view));
-    const shown = [guests()];
-    for await (const { view } of later) shown.push([guestsIn(view)]);
+    const both = store.with(() => [store.steps(), store.steps({ to: store.head })]).result!;
+    const guests = () => all(both, (steps) => Array.fromAsync(steps, ({ view }) => guestsIn(view)));
+    const before = guests();
     await earlier;
-    expect([...shown, guests()]).toEqual([[['ada']], [['ada']], [['ada']]]);
+    for (const shown of [await before, await guests()]) expect(shown).toEqual([[['ada']], [['ada']]]);
   });
 
   it('shares one state among bodies, but never with callers outside', async () => {
@@ -201,17 +222,19 @@ describe('a read through the store inside a body', () => {
     const { store, medium } = await open();
     medium.fault = 'refused';
     const earlier = book(store, 'blue', 'ada');
-    const kept: (() => unknown)[] = [];
+    const views: ReturnType<Store['now']>[] = [];
+    const streams: ReturnType<Store['stream']>[] = [];
+    const failures: Promise<unknown>[] = [];
     const outcome = store.transact(() => {
-      for (const view of [store.now(), store.asOf(store.head)]) kept.push(() => guestsIn(view));
-      for (const stream of [store.stream('state'), store.stream('logged')]) kept.push(() => [...stream.read()]);
-      const steps = store.steps();
-      kept.push(() => [...steps]);
+      views.push(store.now());
+      streams.push(store.stream('state'), store.stream('logged'));
+      failures.push(rejectionOf(store.asOf(store.head)), rejectionOf(Array.fromAsync(store.steps({ to: store.head }))));
     });
     await expect(earlier).rejects.toMatchObject({ code: 'LogRefused' });
     await expect(outcome).rejects.toMatchObject({ code: 'Aborted' });
-    expect(kept).toHaveLength(5);
-    for (const read of kept) expect(read).toThrow(REFUSED);
+    expect(() => guestsIn(views[0]!)).toThrow(REFUSED);
+    expect(await all(streams, (stream) => rejectionOf(Array.fromAsync(stream.read())))).toEqual([REFUSED, REFUSED]);
+    expect(await Promise.all(failures)).toMatchObject([{ code: 'OffsetInFuture' }, { code: 'OffsetInFuture' }]);
     expect(store.read(guestsIn)).toEqual([]);
   });
 
@@ -221,11 +244,12 @@ describe('a read through the store inside a body', () => {
     const first = book(store, 'blue', 'ada');
     await expect.poll(() => store.stats().writes.pendingBytes).toBeGreaterThan(0);
     store.changes().subscribe(() => void (medium.fault = 'refused'));
+    const view = store.with(() => store.now()).result!;
     const second = book(store, 'blue', 'bo');
-    const view = store.with(() => store.asOf(1)).result!;
+    const { past } = store.with(() => ({ past: store.asOf(1) })).result!;
     unblock();
     await Promise.allSettled([first, second]);
-    expect([store.head, guestsIn(view)]).toEqual([1, ['ada']]);
+    expect([store.head, guestsIn(view), guestsIn(await past)]).toEqual([1, ['ada'], ['ada']]);
   });
 });
 
@@ -267,8 +291,9 @@ describe('with many writers', () => {
   it.each(['head', 'batchOf', 'history'])('confirms an outcome that rests only on %s', async (name) => {
     const [first, late] = await openPair();
     await book(first, 'blue', 'ada');
-    const read = name === 'history' ? (store: Store) => store.history('rooms', 'blue') : READS[name]!;
+    const read =
+      name === 'history' ? (store: Store) => store.history('rooms', 'blue') : (READS[name] ?? PAST_READS[name]!);
     const { result } = await late.transact(() => ({ seen: read(late) }));
-    expect(result.seen).toEqual(read(first));
+    expect(await result.seen).toEqual(await read(first));
   });
 });

@@ -58,7 +58,7 @@ it('runs a Standard Schema, and finds a repeated id', () => {
 it('frees the past states outside `keep` or before `compact`, and stays readable after close', async () => {
   const store = createStore({ tables: { queues }, keep: { batches: 3 } });
   for (const name of 'abcde') store.transact((tx) => tx.queues.insert({ name }));
-  expect(store.read(() => store.floor)).toBe(3);
+  expect(store.read(() => store.retainedFrom)).toBe(3);
   expect(() => store.asOf(1)).toThrow(expect.objectContaining({ code: 'OffsetCompacted' }));
   store.compact(5);
   expect(() => store.asOf(3)).toThrow(expect.objectContaining({ code: 'OffsetCompacted' }));
@@ -74,7 +74,7 @@ it('refuses to compact beyond the next offset, as for a time, and removes nothin
   store.transact((tx) => tx.queues.insert({ name: 'a' }));
   for (const before of [3, Date.now(), { lineage: store.lineage, offset: 3 }])
     expect(() => store.compact(before)).toThrow(expect.objectContaining({ code: 'OffsetInFuture', head: 1 }));
-  expect(store.floor).toBe(1);
+  expect(store.retainedFrom).toBe(1);
   store.compact(2);
-  expect(store.floor).toBe(2);
+  expect(store.retainedFrom).toBe(2);
 });

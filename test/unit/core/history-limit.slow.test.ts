@@ -2,13 +2,13 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { createStore as createCoreStore } from '../../../src/entries/core.js';
 import { count, groupBy } from '../../../src/entries/folds.js';
-import { createStore, type Keep, type Store } from '../../../src/entries/index.js';
+import { createStore, type Keep, type NoEvents, type Store } from '../../../src/entries/index.js';
 import { platform } from '../../../src/platform/platform.js';
 import { heap as realHeap } from '../../../src/platform/runtime/heap.js';
 import { collectWarnings } from '../../support/assertions/warnings.js';
 import { doc, tables, useSmallHeap } from '../../support/stores/small-heap.js';
 
-type Docs = Store<typeof tables>;
+type Docs = Store<typeof tables, NoEvents, boolean>;
 interface Options {
   readonly onError?: (error: unknown) => void;
   readonly keep?: Keep;
@@ -47,7 +47,7 @@ describe.each(KINDS)('%s', (_, create) => {
   it('keeps more batches than a default window has', async () => {
     const store = await open({});
     for (let i = 0; i < 100_010; i++) store.transact(() => {}, { evenEmpty: true });
-    expect(store.floor).toBe(1);
+    expect(store.retainedFrom).toBe(1);
   });
 
   it('warns of a nearly full heap, then refuses writes, and deletes nothing', async () => {
@@ -67,7 +67,7 @@ describe.each(KINDS)('%s', (_, create) => {
     expect(await warnings()).toContainEqual(expect.objectContaining({ reason: 'HeapNearlyFull', message }));
     expect(warnedAt).toBeLessThan(store.head);
     expect(saveUpTo(store, 1)).toMatchObject({ code: 'HistoryFull' });
-    expect(store.history('docs', 0)).toHaveLength(store.head);
+    expect(await store.history('docs', 0)).toHaveLength(store.head);
   });
 
   it('accepts writes at once after compact, and refuses again if the heap stays full', async () => {
@@ -113,5 +113,5 @@ it('a background projection keeps only a window, so that compacting its store fr
   using follower = await store.project(copy);
   saveUpTo(store, 20);
   await follower.waitFor(store.head);
-  expect([store.floor, follower.floor > 1]).toEqual([1, true]);
+  expect([store.retainedFrom, follower.stats().log.batches < follower.head]).toEqual([1, true]);
 });

@@ -23,7 +23,7 @@ async function onSharedLog() {
   const store = await openStore({ tables, log, keep: { batches: 1 }, retain: 'all', environment: 'test' });
   onTestFinished(() => store.close());
   for (const [i, n] of DAYS.entries()) await store.transact((tx) => tx.rows.put({ id: 'a', n: i + 1 }), { at: day(n) });
-  expect(store.floor).toBe(6);
+  expect(store.stats().log.batches).toBe(1);
   return { store, log };
 }
 
@@ -78,6 +78,7 @@ describe('a Date as a bound', () => {
     async (open) => {
       const store: CheckableStore<typeof tables> = await open();
       const from = day(4);
+      const { signal } = new AbortController();
       expect(await firstOf(store.follow({ from }))).toBe(2);
       expect(await firstValueFrom(store.changes({ from }))).toMatchObject({ offset: 2 });
       const subscription = store.changes({ from, after: undefined }).pipe(filter(({ marker }) => marker === undefined));
@@ -85,11 +86,14 @@ describe('a Date as a bound', () => {
       expect(await new Promise((resolve) => store.consume(resolve, { from, policy: 'drop' }))).toMatchObject({
         offset: 2,
       });
-      expect(await store.historyAsync('rows', 'a', { from, to: day(5) })).toMatchObject([{ offset: 2 }, { offset: 3 }]);
-      expect(await store.diffAsync(from, day(6))).toMatchObject([{ before: { n: 3 }, after: { n: 4 } }]);
-      expect(await store.firstWhereAsync(() => true, { from })).toMatchObject({ offset: 3 });
+      expect(await store.history('rows', 'a', { from, to: day(5), signal })).toMatchObject([
+        { offset: 2 },
+        { offset: 3 },
+      ]);
+      expect(await store.diff(from, day(6), { signal })).toMatchObject([{ before: { n: 3 }, after: { n: 4 } }]);
+      expect(await store.firstWhere(() => true, { from, signal })).toMatchObject({ offset: 3 });
       const stepped = [];
-      for await (const { batch } of store.stepsAsync({ from, to: day(6) })) stepped.push(batch.offset);
+      for await (const { batch } of store.steps({ from, to: day(6), signal })) stepped.push(batch.offset);
       expect(stepped).toEqual([2, 3, 4]);
     },
   );

@@ -54,11 +54,15 @@ const BODY_READS = [
   }),
 ];
 
+/** The reads that are asynchronous on a fork and on a stored log. */
+const OF_THE_PAST = /^(?:asOf|history|diff|steps|firstWhere)/;
+
 describe('a read through the store in a body', () => {
-  it.each(BODY_READS)('throws for a table that the body has written: %s', async (_, read) => {
+  it.each(BODY_READS)('throws for a table that the body has written: %s', async (name, read) => {
     await using stored = await openStore({ tables, events, log: new MemoryMedium().plan() });
     const pending = stored.transact((tx) => tx.stock.put({ id: 'ink', n: 1 }));
-    for (const store of [shop(), shop({ mode: 'production' }), await shop().fork(), stored] as unknown as Shop[]) {
+    const withLog = OF_THE_PAST.test(name) ? [] : [await shop().fork(), stored];
+    for (const store of [shop(), shop({ mode: 'production' }), ...withLog] as unknown as Shop[]) {
       store.with((tx) => {
         const before = read(store);
         tx.prices.put({ id: 'pen', n: 1 });
@@ -67,6 +71,25 @@ describe('a read through the store in a body', () => {
         expect(() => read(store)).toThrow(AFTER_WRITE);
         expect(readStale(tx, () => read(store))).toEqual(before);
       });
+    }
+    await pending;
+  });
+
+  it("shows the state before the body's writes if it is asynchronous, with or without pending batches", async () => {
+    await using stored = await openStore({ tables, events, log: new MemoryMedium().plan() });
+    const pending = stored.transact((tx) => tx.stock.put({ id: 'ink', n: 1 }));
+    for (const store of [stored, stored, await shop().fork()]) {
+      const { result } = store.with((tx) => {
+        tx.stock.put({ id: 'ink', n: 2 });
+        return [
+          store.asOf(store.head).then((db) => db.stock.get('ink')?.n),
+          store.history('stock', 'ink').then((changes) => changes.map(({ after }) => after?.n)),
+          store.diff(0, store.head, { tables: ['stock'] }),
+          Array.fromAsync(store.steps(), ({ view }) => view.stock.get('ink')?.n),
+          store.firstWhere((db) => db.stock.get('ink')?.n === 2),
+        ];
+      });
+      expect(await Promise.all(result!)).toMatchObject([1, [1], [{ after: { n: 1 } }], [1], undefined]);
     }
     await pending;
   });
@@ -193,7 +216,7 @@ describe('a read through the store in a query of the past', () => {
   const QUERIES = Object.entries<(store: Shop, query: () => unknown) => Promise<unknown>>({
     readAt: (store, query) => readAt(store, 1, query),
     timeline: (store, query) => lastValueFrom(timeline(store, query, { to: 1 })),
-    firstWhere: (store, query) => store.firstWhereAsync(query),
+    firstWhere: async (store, query) => store.firstWhere(query, { signal: new AbortController().signal }),
     deciderStateAt: (store, query) =>
       deciderStateAt(store, 2, 'ink', { initialState: (): unknown => 0, evolve: query }),
   });

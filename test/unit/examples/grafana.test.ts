@@ -43,7 +43,7 @@ async function exported(): Promise<ReadonlyMap<string, ReadonlySet<string>>> {
   await expect(store.transact((tx) => tx.tasks.insert({ id: 1 }))).rejects.toThrow('already has');
   await expect.poll(() => store.stats().effects[0]?.lastError).toBeDefined();
   await store.project(groupBy({ name: 'ids', of: { tasks }, by: 'id', measures: { n: count() } }));
-  using _view = store.asOf(0);
+  using _view = await store.asOf(0);
   const following = store.changes({ name: 'export', from: 'now' }).subscribe();
   const commands = { ping: commandOn({})(t.null, () => null) };
   const health = () => Promise.resolve({ certificateExpiresAt: 1 });

@@ -61,6 +61,8 @@ describe('a command is not marked as repeated', () => {
     const answer = await follower.run('add', job, { id: 'lost answer' });
     await expect.poll(() => cluster.leader).toBe('n3');
     expect(answer).not.toHaveProperty('repeated');
-    expect(follower.store.batch(answer.offset).changes).toContainEqual(expect.objectContaining({ table: 'jobs' }));
+    expect((await follower.store.batch(answer.offset)).changes).toContainEqual(
+      expect.objectContaining({ table: 'jobs' }),
+    );
   });
 });

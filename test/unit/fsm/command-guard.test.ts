@@ -4,7 +4,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { ByteWriter } from '../../../src/codecs/bytes/byte-writer.js';
 import { commandOn } from '../../../src/entries/commands.js';
 import { createFsm } from '../../../src/entries/fsm.js';
-import { table, type ReadableStore } from '../../../src/entries/index.js';
+import { table, type NoEvents, type ReadableStore } from '../../../src/entries/index.js';
 import {
   payingMachine,
   propose,
@@ -14,7 +14,7 @@ import {
 } from '../../support/state-machines/paying-machine.js';
 import { errorOf } from '../../support/assertions/thrown-errors.js';
 
-type Use = (store: ReadableStore<typeof tables>) => unknown;
+type Use = (store: ReadableStore<typeof tables, NoEvents, Date, false>) => unknown;
 
 const HALT = { code: 'EntryInvalid', reason: 'NodeLocal' };
 
@@ -79,12 +79,12 @@ describe('a command that uses fsm.store', () => {
     ['history', (store) => store.history('accounts', 'a').length, 4],
     ['asOf', (store) => store.asOf(1).accounts.get('a')?.cents, 1],
     ['batch', (store) => store.batch(1).offset, 1],
-    ['floor', (store) => store.floor, 1],
+    ['retainedFrom', (store) => store.retainedFrom, 1],
   ])('gets the same result from %s as with the full history, or halts the node', (_, use, value) => {
     expect(propose([machine(use)], 'look', {})).toMatchObject([{ value }]);
     const small = machine(use, { keep: { batches: 2 } });
     expect(errorOf(() => propose([small], 'look', {}))).toMatchObject(HALT);
-    expect(small.store.floor).toBe(3);
+    expect(small.store.retainedFrom).toBe(3);
   });
 
   it.each<[string, Use]>([

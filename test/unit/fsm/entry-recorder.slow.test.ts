@@ -58,8 +58,9 @@ function served(node: TestNode, options: object = {}) {
   return (sum: number) => handler.run('order' as never, { sum } as never, { user });
 }
 
-function recordsOf({ store }: TestNode) {
-  return Array.from({ length: store.head - 1 }, (_, i) => recordedCommand(store.batch(i + 2)) ?? []).flat();
+async function recordsOf({ store }: TestNode) {
+  const batches = await Array.fromAsync({ length: store.head - 1 }, (_, i) => store.batch(i + 2));
+  return batches.flatMap((batch) => recordedCommand(batch) ?? []);
 }
 
 async function replayOf({ store }: TestNode, at: number, handlers: object = commands) {
@@ -84,7 +85,7 @@ describe('a release with record', () => {
     const nodes = await openThree(recording);
     await placeOrders(nodes[1]);
     expect((await hashesOf(...nodes)).size).toBe(1);
-    const [records, ...others] = nodes.map(recordsOf);
+    const [records, ...others] = await Promise.all(nodes.map(recordsOf));
     expect(others).toEqual([records, records]);
     expect(records).toMatchObject([
       { input: { sum: 1 }, user: { id: 'memoir.node' }, outcome: { status: 'accepted' }, incomplete: undefined },
@@ -98,7 +99,9 @@ describe('a release with record', () => {
   it('leaves out omitted fields', async () => {
     const node = await testCluster().open('n1', recording);
     await node.run('login', { name: 'ada', password: 'hunter2' });
-    expect(recordsOf(node).map(({ input, incomplete }) => [input, incomplete])).toEqual([[{ name: 'ada' }, 'omitted']]);
+    expect((await recordsOf(node)).map(({ input, incomplete }) => [input, incomplete])).toEqual([
+      [{ name: 'ada' }, 'omitted'],
+    ]);
   });
 
   it('refuses a field named like a secret in the newest release, but not in the previous one', async () => {
@@ -109,14 +112,14 @@ describe('a release with record', () => {
     const node = await testCluster().open('n1', { ...recording, release: 2, previous: careless });
     served(node);
     await node.run('login', { name: 'ada', password: 'hunter2' });
-    expect(recordsOf(node).map(({ input }) => input)).toEqual([{ name: 'ada' }]);
+    expect((await recordsOf(node)).map(({ input }) => input)).toEqual([{ name: 'ada' }]);
   });
 
   it('accepts a command whose input is too deep or too large to record', async () => {
     const node = await testCluster().open('n1', recording);
     await node.run('any', JSON.parse('['.repeat(255) + ']'.repeat(255)));
     await node.run('any', 'x'.repeat(2 ** 18));
-    expect(recordsOf(node).map(({ incomplete }) => incomplete)).toEqual(['unstorable', 'unstorable']);
+    expect((await recordsOf(node)).map(({ incomplete }) => incomplete)).toEqual(['unstorable', 'unstorable']);
   });
 
   it('lets an erasure find declared and undeclared values in the records', async () => {
@@ -129,7 +132,9 @@ describe('a release with record', () => {
     await log.restore(join(root, 'n1'));
     await using copy = await openStore({ tables, events, log });
     await eraseAsAdvised(copy, { table: 'people', key: 'p1' }, { texts: ['ada@example.org'] });
-    const records = [joined, invited].map(({ offset }) => recordedCommand(copy.batch(offset)));
+    const records = await Array.fromAsync([joined, invited], async ({ offset }) =>
+      recordedCommand(await copy.batch(offset)),
+    );
     expect(records).toMatchObject([{ incomplete: 'erased' }, { input: { phone: 'none' } }]);
     expect(JSON.stringify(records)).not.toContain('ada@example.org');
   });
@@ -183,7 +188,7 @@ describe('a replay of a node', () => {
     await node.run('lock', null);
     await nodes[1].run('order', { sum: 5 });
     const { offset } = await node.merge(onto, { catchUp: true });
-    expect(node.store.batch(offset).changes.filter(({ kind }) => kind !== 'delete')).toMatchObject(
+    expect((await node.store.batch(offset)).changes.filter(({ kind }) => kind !== 'delete')).toMatchObject(
       [10, 20, 30, 50].map((total) => ({ after: { total } })),
     );
     expect((await hashesOf(...nodes)).size).toBe(1);
@@ -226,5 +231,5 @@ it.each([
 it('serve accepts record true if the release records', async () => {
   const node = await testCluster().open('n1', { ...plain, record: { user: ['role'] } });
   await served(node, { record: true })(1);
-  expect(recordsOf(node)).toHaveLength(1);
+  expect(await recordsOf(node)).toHaveLength(1);
 });

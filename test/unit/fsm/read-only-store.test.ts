@@ -33,5 +33,5 @@ it('the store of a state machine has all methods of a store except those that wr
     [...names].filter((name) => ![...writes, 'constructor'].includes(name)).sort(),
   );
   for (const name of writes) expect(name in fsm.store).toBe(false);
-  expect([fsm.store.lineage, fsm.store.head, fsm.store.floor]).toEqual(['cluster', 0, 1]);
+  expect([fsm.store.lineage, fsm.store.head, fsm.store.retainedFrom]).toEqual(['cluster', 0, 1]);
 });

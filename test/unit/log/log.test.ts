@@ -185,9 +185,9 @@ describe('retention', () => {
     [{ batches: 1e9, bytes: 0 }, 31],
   ])('of %j results in floor %i after thirty batches', (keep, floor) => {
     const { store, fill } = open(keep);
-    expect([store.floor, store.head]).toEqual([1, 0]);
+    expect([store.retainedFrom, store.head]).toEqual([1, 0]);
     fill(30);
-    expect([store.floor, store.head]).toEqual([floor, 30]);
+    expect([store.retainedFrom, store.head]).toEqual([floor, 30]);
     for (const offset of [floor - 1, Math.min(floor, 30), 30])
       expect(store.asOf(offset).items.get('a')?.n).toBe(offset || undefined);
     if (floor > 1)
@@ -212,11 +212,11 @@ describe('retention', () => {
       time.now = at;
       put('a', at);
     }
-    expect(store.floor).toBe(6);
+    expect(store.retainedFrom).toBe(6);
     time.now = 10_000;
-    expect(store.floor).toBe(6);
+    expect(store.retainedFrom).toBe(6);
     const { store: other, time: clock, put: write } = open({ ageMs: 100 });
-    const floors = [0, 50, 100, 101, 150, 250].map((at) => ((clock.now = at), write('a', at), other.floor));
+    const floors = [0, 50, 100, 101, 150, 250].map((at) => ((clock.now = at), write('a', at), other.retainedFrom));
     expect(floors).toEqual([1, 1, 1, 2, 2, 5]);
   });
 
@@ -237,7 +237,7 @@ describe('retention', () => {
     for (let n = 1; n <= 30; n++, present += hour) {
       ahead = n === 5 ? 10 * year : 0;
       store.transact((tx) => tx.items.put({ id: 'a', n }));
-      floors.push(store.floor);
+      floors.push(store.retainedFrom);
       expect(store.asOf(new Date(present - 2 * hour)).offset).toBe(Math.max(0, n - 2));
     }
     expect(floors).toEqual(Array.from({ length: 30 }, (_, i) => Math.max(1, i - 9)));
@@ -252,19 +252,19 @@ describe('retention', () => {
       time.now = future + at;
       put('a', at);
     }
-    expect([store.floor, store.asOf(new Date(future + 60)).offset]).toEqual([2, 2]);
+    expect([store.retainedFrom, store.asOf(new Date(future + 60)).offset]).toEqual([2, 2]);
   });
 
   it('by bytes keeps the newest batches that fit', () => {
     const { store, put, fill } = open({ bytes: 1000 });
     fill(100);
-    const kept = store.head - store.floor + 1;
+    const kept = store.head - store.retainedFrom + 1;
     expect(kept).toBeGreaterThan(5);
     expect(kept).toBeLessThan(60);
     put('x'.repeat(950));
-    expect(store.head - store.floor + 1).toBeLessThanOrEqual(2);
+    expect(store.head - store.retainedFrom + 1).toBeLessThanOrEqual(2);
     put('y'.repeat(2000));
-    expect(store.floor).toBe(store.head + 1);
+    expect(store.retainedFrom).toBe(store.head + 1);
   });
 
   it('removes no batch before subscribers have received it', () => {
@@ -277,7 +277,7 @@ describe('retention', () => {
     store.live((db) => db.items.size).subscribe((size) => sizes.push(size));
     fill(3);
     put('b');
-    expect([received, sizes, store.floor]).toEqual([[1, 2, 3, 4], [0, 1, 2], 5]);
+    expect([received, sizes, store.retainedFrom]).toEqual([[1, 2, 3, 4], [0, 1, 2], 5]);
   });
 
   it('removes no batch that a subscriber wrote before the other subscribers have received it', () => {
@@ -290,7 +290,7 @@ describe('retention', () => {
     store.changes().subscribe({ next: ({ offset }) => received.push(offset), error: (error) => received.push(error) });
     put('a');
     expect(received).toEqual([1, 2, 3, 4].flatMap((offset) => [[offset, offset, offset], offset]));
-    expect([store.floor, store.head]).toEqual([5, 4]);
+    expect([store.retainedFrom, store.head]).toEqual([5, 4]);
   });
 
   it('releases deleted rows and their keys, which can be used again', () => {
@@ -310,13 +310,13 @@ describe('compact', () => {
     fill(10);
     const held = store.asOf(3);
     store.compact(6);
-    expect([store.floor, store.asOf(5).items.get('a')?.n, held.items.get('a')?.n]).toEqual([6, 5, 3]);
+    expect([store.retainedFrom, store.asOf(5).items.get('a')?.n, held.items.get('a')?.n]).toEqual([6, 5, 3]);
     expect(errorOf(() => store.asOf(4)).code).toBe('OffsetCompacted');
     store.compact(2);
     store.compact({ lineage: 'here', offset: 7 });
-    expect(store.floor).toBe(7);
+    expect(store.retainedFrom).toBe(7);
     store.compact(11);
-    expect([store.floor, store.head, put('a', 11)]).toEqual([11, 10, 11]);
+    expect([store.retainedFrom, store.head, put('a', 11)]).toEqual([11, 10, 11]);
     store.check();
   });
 
@@ -330,7 +330,7 @@ describe('compact', () => {
     const { store, fill } = open('all');
     fill(3);
     expect(errorOf(() => store.compact(before as number)).code).toBe(code);
-    expect(store.floor).toBe(1);
+    expect(store.retainedFrom).toBe(1);
   });
 
   it('keeps what a holding follower has not read yet, and removes it afterwards', async () => {
@@ -339,13 +339,13 @@ describe('compact', () => {
     const other = store.follow({ from: 1 });
     fill(6);
     store.compact(7);
-    expect(store.floor).toBe(1);
+    expect(store.retainedFrom).toBe(1);
     for (let offset = 1; offset <= 4; offset++) expect((await follower.next()).value).toMatchObject({ offset });
     store.compact(7);
-    expect(store.floor).toBe(5);
+    expect(store.retainedFrom).toBe(5);
     await follower.return!();
     store.compact(7);
-    expect(store.floor).toBe(7);
+    expect(store.retainedFrom).toBe(7);
     await expect(other.next()).rejects.toMatchObject({ code: 'OffsetCompacted', requested: 1, floor: 7 });
   });
 
@@ -358,7 +358,7 @@ describe('compact', () => {
     });
     store.changes().subscribe({ next: ({ offset }) => received.push(offset), error: (error) => received.push(error) });
     expect([put('a'), put('c')]).toEqual([1, 3]);
-    expect([received, store.floor]).toEqual([[1, 2, 3], 4]);
+    expect([received, store.retainedFrom]).toEqual([[1, 2, 3], 4]);
     store.check();
   });
 
@@ -374,7 +374,7 @@ describe('compact', () => {
         throw new Error('undo');
       });
     expect(fail).toThrow('undo');
-    expect([store.floor, store.now().items.get('a')?.n, store.now().items.size]).toEqual([6, 5, 1]);
+    expect([store.retainedFrom, store.now().items.get('a')?.n, store.now().items.size]).toEqual([6, 5, 1]);
     store.check();
   });
 });

@@ -84,7 +84,7 @@ describe('a projection added to an existing log', () => {
     await second.close();
     await options.log.compact({ keep: 8 });
     const third = await openStore({ ...options, projections: [totalsOf()], projectionPast: 'recorded' });
-    expect(third.floor).toBeGreaterThan(1);
+    expect(third.retainedFrom).toBeGreaterThan(1);
     expect(third.now().totals.get('ada')?.orders).toBe(19);
     await third.close();
   });
@@ -92,10 +92,10 @@ describe('a projection added to an existing log', () => {
   it('cannot be read at offsets written without it', async () => {
     await mixedWriters(false);
     const store = await openWith();
-    expect([store.asOf(12).totals.size, store.asOf(5).orders.size]).toEqual([1, 5]);
-    expect(store.asOf(1).totals.get('ada')?.orders).toBe(1);
+    expect([(await store.asOf(12)).totals.size, (await store.asOf(5)).orders.size]).toEqual([1, 5]);
+    expect((await store.asOf(1)).totals.get('ada')?.orders).toBe(1);
     for (const offset of [2, 11])
-      expect(() => store.asOf(offset).totals.get('ada')).toThrow(
+      await expect(async () => (await store.asOf(offset)).totals.get('ada')).rejects.toThrow(
         expect.objectContaining({ code: 'ProjectionStale', projection: 'totals', table: 'totals', offset }),
       );
     await store.close();
@@ -107,8 +107,10 @@ describe('a projection added to an existing log', () => {
     await before.close();
     for (let n = 0; n < 2; n++) {
       const store = await openWith();
-      expect(() => store.asOf(2).totals).toThrow(expect.objectContaining({ code: 'ProjectionStale', offset: 2 }));
-      expect(store.asOf(4).totals.get('ada')?.orders).toBe(3);
+      await expect(async () => (await store.asOf(2)).totals).rejects.toThrow(
+        expect.objectContaining({ code: 'ProjectionStale', offset: 2 }),
+      );
+      expect((await store.asOf(4)).totals.get('ada')?.orders).toBe(3);
       await store.close();
     }
   });
@@ -141,7 +143,9 @@ describe('a projection added to an existing log', () => {
         log: fileLog({ dir }),
       });
       expect([...store.now().totals.scan()]).toEqual([{ who: 'ada', sum: 20 }]);
-      expect(() => store.asOf(2).totals).toThrow(expect.objectContaining({ code: 'ProjectionStale' }));
+      await expect(async () => (await store.asOf(2)).totals).rejects.toThrow(
+        expect.objectContaining({ code: 'ProjectionStale' }),
+      );
       store.check();
       await store.close();
     }
@@ -210,5 +214,7 @@ it('a read-only store still refuses the states before a migration when it has re
   const { offset } = await eraseAsAdvised(writer, { table: 'orders', key: 'o2' }, { fields: { customer: '' } });
   await reader.waitFor(offset);
   expect(reader.now().sums.get('o1')?.cents).toBe(100);
-  expect(() => reader.asOf(1).sums.get('o1')).toThrow(expect.objectContaining({ code: 'ProjectionStale' }));
+  await expect(async () => (await reader.asOf(1)).sums.get('o1')).rejects.toThrow(
+    expect.objectContaining({ code: 'ProjectionStale' }),
+  );
 });

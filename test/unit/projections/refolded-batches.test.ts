@@ -67,7 +67,7 @@ describe('a projection of a projection', () => {
     const log = new MemoryMedium().plan();
     await using store = await openStore({ tables, log, keep: { batches: 1 }, retain: 'all' });
     await order(store, 'ada', 'bob', 'ada');
-    expect(store.floor).toBe(3);
+    expect([store.retainedFrom, store.stats().log.batches]).toEqual([1, 1]);
     const first = await store.project(counts);
     expect(read(await first.project(listed))).toEqual(['ada 1', 'bob 1', 'ada 2']);
   });

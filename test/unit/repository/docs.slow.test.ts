@@ -5,24 +5,10 @@ import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 
 import { suiteFolder } from '../../support/folders/temporary-folders.js';
-import {
-  blocksIn,
-  claimsIn,
-  type DocBlock,
-  exampleBlocks,
-  instrumented,
-  isRun,
-} from '../../support/repository/doc-blocks.js';
-import { installSources } from '../../support/repository/install-sources.js';
+import { blocksIn, claimsIn, exampleBlocks, instrumented, isRun } from '../../support/repository/doc-blocks.js';
 import { filesIn, root } from '../../support/repository/repository.js';
+import { expectOutput, runBlocks, type Report } from '../../support/repository/run-doc-blocks.js';
 import { parse } from '../../support/repository/source.js';
-
-/** The output of a block: all lines, and those of each call with an expected output. */
-interface Report {
-  readonly lines: readonly string[];
-  readonly claims: Readonly<Record<number, readonly string[]>>;
-  readonly error?: string;
-}
 
 const documents = [...filesIn('.', (path) => path === 'README.md'), ...filesIn('docs', (path) => path.endsWith('.md'))];
 const sources = filesIn('src', (path) => path.endsWith('.ts')).map(parse);
@@ -40,11 +26,9 @@ const { compilerOptions } = JSON.parse(readFileSync(join(root, 'tsconfig.json'),
 
 describe.skipIf(blocks.length === 0)('the code in the documentation', () => {
   const folder = suiteFolder();
-  let reports: ReadonlyMap<DocBlock, Report>;
+  let reports: readonly Report[];
 
-  beforeAll(() => {
-    installSources(folder);
-    writeFileSync(join(folder, 'package.json'), '{"private":true,"type":"module"}');
+  beforeAll(async () => {
     const paths = Object.fromEntries(
       Object.entries(compilerOptions.paths).map(([name, to]) => [name, to.map((path) => join(root, path))]),
     );
@@ -59,8 +43,7 @@ describe.skipIf(blocks.length === 0)('the code in the documentation', () => {
     // The code has the same line numbers as in the document, so that errors name them.
     for (const [i, block] of live.entries())
       writeFileSync(join(folder, `block-${i}.ts`), `${'\n'.repeat(block.line - 1)}${block.code}\nexport {};\n`);
-    for (const [i, block] of run.entries()) writeFileSync(join(folder, `run-${i}.ts`), instrumented(block, i));
-    reports = runAll(folder);
+    reports = await runBlocks(folder, run);
   }, 200_000);
 
   it('compiles, with each block as a separate module', () => {
@@ -130,31 +113,9 @@ describe.skipIf(blocks.length === 0)('the code in the documentation', () => {
   });
 
   it.each(run)('prints the output in its comments: $name', (block) => {
-    const { error, lines, claims } = reports.get(block)!;
-    expect(error, 'The block threw.').toBeUndefined();
-    const printed = claimsIn(block).map((_, i) => claims[i]?.join(', then ') ?? 'nothing');
-    expect(printed).toEqual(claimsIn(block).map(({ expected }) => expected));
-    if (block.output !== undefined) expect(lines.join('\n')).toBe(block.output);
+    expectOutput(block, reports[run.indexOf(block)]!);
   });
 });
-
-/** Runs the blocks in a Node process without a loader, as a reader does. */
-function runAll(folder: string): ReadonlyMap<DocBlock, Report> {
-  if (run.length === 0) return new Map();
-  const results = join(folder, 'results.json');
-  const files = run.map((_, i) => join(folder, `run-${i}.ts`));
-  const runner = join(root, 'test/support/repository/run-blocks.mjs');
-  const { status, stderr } = spawnSync(process.execPath, [runner, results, ...files], {
-    encoding: 'utf8',
-    cwd: folder,
-    env: { ...process.env, APP_ENV: 'development', NO_COLOR: '1', NODE_OPTIONS: '' },
-    timeout: 180_000,
-  });
-  if (status !== 0) throw new Error(`the blocks failed: ${stderr}`);
-  if (stderr.includes('memoir: warning')) throw new Error(`a block causes a warning: ${stderr}`);
-  const reports = JSON.parse(readFileSync(results, 'utf8')) as Report[];
-  return new Map(run.map((block, i) => [block, reports[i]!]));
-}
 
 describe('the parser of documentation', () => {
   const fence = '```';

@@ -54,24 +54,24 @@ const withoutTimes = (changes: readonly object[]) => changes.map((change) => ({ 
 it('the history of each row in a folder equals that in memory', async () => {
   const { store, expected } = await open();
   for (const { x, y, text } of cells) {
-    expect(withoutTimes(store.history('cells', [x, y]))).toEqual(withoutTimes(expected.history('cells', [x, y])));
-    expect(withoutTimes(store.history('texts', text))).toEqual(withoutTimes(expected.history('texts', text)));
+    expect(withoutTimes(await store.history('cells', [x, y]))).toEqual(withoutTimes(expected.history('cells', [x, y])));
+    expect(withoutTimes(await store.history('texts', text))).toEqual(withoutTimes(expected.history('texts', text)));
   }
-  expect(withoutTimes(store.history('flags', true))).toEqual(withoutTimes(expected.history('flags', true)));
+  expect(withoutTimes(await store.history('flags', true))).toEqual(withoutTimes(expected.history('flags', true)));
 });
 
 it('the history of a row decodes only its own changes', async () => {
   const { store } = await open();
-  store.history('texts', 'é0');
+  await store.history('texts', 'é0');
   const readChange = vi.spyOn(BatchDecoder.prototype, 'readChange');
-  const changes = store.history('texts', 'é7');
+  const changes = await store.history('texts', 'é7');
   expect([changes.length, readChange.mock.calls.length]).toEqual([5, 5]);
 });
 
 it('reading the old events of a stream decodes no rows', async () => {
   const { store } = await open();
-  store.history('texts', 'é0');
+  await store.history('texts', 'é0');
   const readChange = vi.spyOn(BatchDecoder.prototype, 'readChange');
-  expect(Array.from(store.stream('account').read(), ({ data }) => data.sum)).toEqual([0, 1, 2, 3, 4]);
+  expect(await Array.fromAsync(store.stream('account').read(), ({ data }) => data.sum)).toEqual([0, 1, 2, 3, 4]);
   expect(readChange).not.toHaveBeenCalled();
 });

@@ -50,13 +50,13 @@ describe('a transaction', () => {
     const made = put(store, 'a', 1);
     expect(store.with((tx) => tx.items.get('a')).result).toEqual({ id: 'a', n: 1 });
     await idle();
-    expect([store.head, store.now().items.size, store.history('items', 'a'), seen]).toEqual([0, 0, [], [0]]);
-    expect(() => store.batch(1)).toThrow(expect.objectContaining({ code: 'OffsetInFuture' }) as Error);
+    expect([store.head, store.now().items.size, await store.history('items', 'a'), seen]).toEqual([0, 0, [], [0]]);
+    await expect(store.batch(1)).rejects.toThrow(expect.objectContaining({ code: 'OffsetInFuture' }) as Error);
     unblock();
     expect(await made).toMatchObject({ offset: 1, result: { id: 'a', n: 1 } });
     expect([store.head, store.now().items.size, seen]).toEqual([1, 1, [0, 1, [1, 1, 1]]]);
     expect(store.now()).toBe(store.now());
-    expect(await made).toMatchObject(store.batch(1));
+    expect(await made).toMatchObject(await store.batch(1));
   });
 
   it('sees the changes of pending transactions', async () => {
@@ -89,7 +89,7 @@ describe('a transaction', () => {
   it('always has an id', async () => {
     const { store } = await opened();
     const one = await put(store, 'a');
-    const { id } = store.batch(1);
+    const { id } = await store.batch(1);
     expect(id).toMatch(/^[0-9a-f]{32}$/);
     expect(one).toMatchObject({ id });
     expect(await put(store, 'b', 0, 'mine')).toMatchObject({ id: 'mine' });

@@ -19,9 +19,10 @@ const newLog = () => new SimulatedHost().plan(new SimulatedDisk());
 it('advises awaiting the transaction only if the requested offset belongs to a pending batch', async () => {
   await using store = await openStore({ tables, log: newLog(), stateHash: true });
   const written = store.transact((tx) => tx.orders.insert(order));
-  for (const read of [() => store.asOf(1), () => store.diff(0, 1), () => store.stateHash(1)])
-    expect(read).toThrow('await its transaction');
-  expect(() => store.asOf(2)).toThrow(/the newest is 0$/);
+  expect(() => store.stateHash(1)).toThrow('await its transaction');
+  for (const read of [() => store.asOf(1), () => store.diff(0, 1)])
+    await expect(read()).rejects.toThrow('await its transaction');
+  await expect(store.asOf(2)).rejects.toThrow(/the newest is 0$/);
   await expect(readAt(store, 1, (db) => db.orders.size)).rejects.toThrow('await its transaction');
   await written;
 });

@@ -31,7 +31,7 @@ describe('readLog', () => {
     await insert(store, 'b');
     const batches = [];
     for await (const batch of readLog({ tables, migrate, log: fileLog({ dir }) })) batches.push(batch);
-    expect(batches).toEqual([store.batch(1), store.batch(2)]);
+    expect(batches).toEqual([await store.batch(1), await store.batch(2)]);
     for await (const batch of readLog({ tables, migrate, log: fileLog({ dir }), from: 2 }))
       expect(batch.offset).toBe(2);
     await store.close();

@@ -59,7 +59,7 @@ async function storeWithThree(options: Options = {}) {
 /** Checks that a store has the state of `other(batches)`. */
 async function expectOther(store: DurableStore<typeof tables>, batches: number): Promise<void> {
   expect([...store.now().items.scan()]).toEqual([{ id: 'o', n: batches }]);
-  expect([store.head, store.floor]).toEqual([batches, batches + 1]);
+  expect([store.head, store.retainedFrom]).toEqual([batches, batches + 1]);
   expect((await put(store, 'x', 0, `other ${batches}`)).repeated).toBe(true);
   store.check();
 }
@@ -74,8 +74,8 @@ describe('an empty log opened with a snapshot', () => {
     expect([made.offset, made.result]).toEqual([8, [{ id: 'p', n: 8 }, 5000]]);
     await store.close();
     const again = await openOn(medium);
-    expect([again.lineage, again.head, again.floor, again.now().items.size]).toEqual([store.lineage, 8, 8, 2]);
-    expect(() => again.asOf(6)).toThrow(expect.objectContaining({ code: 'OffsetCompacted' }) as Error);
+    expect([again.lineage, again.head, again.retainedFrom, again.now().items.size]).toEqual([store.lineage, 8, 8, 2]);
+    await expect(again.asOf(6)).rejects.toThrow(expect.objectContaining({ code: 'OffsetCompacted' }) as Error);
     await again.close();
   });
 
@@ -144,7 +144,7 @@ describe('a restore of a store with a durable log', () => {
     await put(store, 'c', 1);
     await store.close();
     const again = await openOn(medium);
-    expect([again.lineage, again.head, again.floor]).toEqual([store.lineage, batches + 2, batches + 1]);
+    expect([again.lineage, again.head, again.retainedFrom]).toEqual([store.lineage, batches + 2, batches + 1]);
     expect(again.now().items.size).toBe(3);
     again.check();
     await again.close();

@@ -159,7 +159,7 @@ describe('a stream across a restore of its own log', () => {
     const waits = [store.waitFor(7), store.waitFor(10)].map(codeOf);
     await idle();
     await store.restore(ahead);
-    expect([store.lineage, store.head, store.floor]).toEqual(['here', 9, 10]);
+    expect([store.lineage, store.head, store.retainedFrom]).toEqual(['here', 9, 10]);
     fill(store, 1);
     await idle();
     expect(received).toEqual([['OffsetCompacted'], ['OffsetCompacted']]);
@@ -190,10 +190,10 @@ describe('a restored store', () => {
     const store = fill(open({ keep: { batches: 2 } }), 9);
     await store.restore(await foreign(4));
     fill(store, 9);
-    expect([store.head, store.floor]).toEqual([13, 12]);
+    expect([store.head, store.retainedFrom]).toEqual([13, 12]);
     using view = store.asOf(12);
     fill(store, 5);
-    expect([view.items.get('a')?.n, store.floor, store.holders().length]).toEqual([12, 17, 1]);
+    expect([view.items.get('a')?.n, store.retainedFrom, store.holders().length]).toEqual([12, 17, 1]);
     expect(() => store.asOf(11)).toThrow(expect.objectContaining({ code: 'OffsetCompacted' }) as Error);
     store.check();
   });

@@ -65,7 +65,7 @@ describe('a restore', () => {
     const store = filled(5);
     store.transact((tx) => tx.nextId('gone'), { id: 'two' });
     await store.restore(await bytesOf(other));
-    expect([store.head, store.floor, rows(store)]).toEqual([1, 2, 'i17']);
+    expect([store.head, store.retainedFrom, rows(store)]).toEqual([1, 2, 'i17']);
     expect(store.lineage).toMatch(/^[0-9a-f]{32}$/);
     expect([...store.now().items.scan('byN', { gte: [7] })].length).toBe(1);
     expect(store.transact((tx) => tx.items.delete('i1'), { id: 'one' })).toEqual({

@@ -92,7 +92,8 @@ describe('a store on a shared log', () => {
     await following.waitFor(writing.head);
     await idle(); // older batches are encoded in idle time
     expect(encode).toHaveBeenCalledTimes(6000);
-    for (const offset of [1, 1500, 6000]) expect(following.batch(offset)).toStrictEqual(writing.batch(offset));
+    for (const offset of [1, 1500, 6000])
+      expect(await following.batch(offset)).toStrictEqual(await writing.batch(offset));
   });
 
   it('can be initialized from the snapshot of another store', async () => {

@@ -37,12 +37,12 @@ describe('store.together', () => {
     const work = () =>
       store.together(() => {
         for (let n = 1; n <= 10; n++) insert(store, n);
-        expect(store.floor).toBe(1);
+        expect(store.retainedFrom).toBe(1);
         throw new Error('my error');
       });
     expect(work).toThrow('my error');
     expect(notifications).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9, 10]);
-    expect(store.floor).toBe(8);
+    expect(store.retainedFrom).toBe(8);
     insert(store, 11);
     expect(notifications.at(-1)).toBe(11);
   });
@@ -81,7 +81,7 @@ describe('fsm.applyBatch', () => {
     expect([queryRuns, notifications]).toEqual([1, [1, 2, 3, 5, 8]]);
     const many = machine({ keep: { batches: 10 } });
     const floors: number[] = [];
-    many.store.changes().subscribe(({ offset }) => void (offset % 1024 === 1 && floors.push(many.store.floor)));
+    many.store.changes().subscribe(({ offset }) => void (offset % 1024 === 1 && floors.push(many.store.retainedFrom)));
     expect(many.applyBatch(Array.from({ length: 3000 }, (_, i) => entry(i + 1)))).toHaveLength(3000);
     expect(floors).toEqual([1, 1015, 2039]);
     expect(() => fsm.applyBatch([entry(9), { index: 10, term: 1, data: new Uint8Array() }, entry(11)])).toThrow();

@@ -95,7 +95,7 @@ describe('a generated id', () => {
     await using store = await open({ retain: { batches: 1 } });
     const id = '0'.repeat(31) + '2';
     expect(await put(store, 'a', 'one', id)).toMatchObject({ offset: 1, id });
-    expect(store.batch(1).hasGeneratedId).toBeUndefined();
+    expect((await store.batch(1)).hasGeneratedId).toBeUndefined();
     await put(store, 'b', 'two');
     store.compact(2);
     expect(await repeat(store, id)).toMatchObject({ offset: 1, changes: [] });
@@ -110,7 +110,7 @@ describe('a generated id', () => {
     copy.transact((tx) => tx.items.put({ id: 'a', text: 'one' }), { id: 'first' });
     copy.transact((tx) => tx.items.put({ id: 'b', text: 'two' }));
     const replica = openReplica({ tables, stateHash: true });
-    for (const offset of [1, 2]) replica.apply(JSON.parse(JSON.stringify(store.batch(offset))));
+    for (const offset of [1, 2]) replica.apply(JSON.parse(JSON.stringify(await store.batch(offset))));
     expect([store.stateHash(), replica.store.stateHash()]).toEqual([copy.stateHash(), copy.stateHash()]);
     await store.close();
     await using again = await open({ stateHash: true });
@@ -142,7 +142,7 @@ describe('an id set by the caller', () => {
     await store.transact((tx) => tx.nextId('s'));
     await store.close();
     await using again = await openOld();
-    const kinds = Array.from({ length: 6 }, (_, i) => again.batch(i + 1).hasGeneratedId);
+    const kinds = await Array.fromAsync({ length: 6 }, async (_, i) => (await again.batch(i + 1)).hasGeneratedId);
     expect(kinds).toEqual([...Array.from({ length: 5 }), true]);
     const formats = readdirSync(dir)
       .filter((name) => name.startsWith('log-'))

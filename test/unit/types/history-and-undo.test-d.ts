@@ -40,7 +40,7 @@ describe('the types of steps and searches', () => {
         void view.order;
       }
       expectTypeOf(store.firstWhere((db) => db.orders.has('o1'))?.offset).toEqualTypeOf<number | undefined>();
-      // @ts-expect-error only the log outside the process can be searched
+      // @ts-expect-error the start is an offset, a date or a position
       store.firstWhere((db) => db.orders.has('o1'), { from: 'log' });
     });
   });
@@ -54,8 +54,8 @@ describe('the types of steps and searches', () => {
   it('tell a search in a durable log, which returns a promise', () => {
     compiled('durable', async () => {
       const durable = await openStore({ tables, log });
-      expectTypeOf((await durable.firstWhere(() => true, { from: 'log' }))?.offset).toEqualTypeOf<number | undefined>();
-      expectTypeOf(durable.firstWhere(() => true)?.offset).toEqualTypeOf<number | undefined>();
+      expectTypeOf((await durable.firstWhere(() => true, { from: 1 }))?.offset).toEqualTypeOf<number | undefined>();
+      expectTypeOf((await durable.firstWhere(() => true))?.offset).toEqualTypeOf<number | undefined>();
     });
   });
 });

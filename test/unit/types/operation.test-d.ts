@@ -9,6 +9,7 @@ import type {
   DurableStore,
   FollowingStore,
   LogPlan,
+  NoEvents,
   ProjectedStore,
   Replica,
   SharedStore,
@@ -56,8 +57,9 @@ describe('openStore with sync', () => {
     expectTypeOf(await openStore({ tables, log, sync: false })).toEqualTypeOf<DurableStore<S>>();
   });
 
-  it('can be used as a store in memory', () => {
-    expectTypeOf<SyncStore<S>>().toExtend<Store<S>>();
+  it('can be used as a store in memory, except that its past is asynchronous', () => {
+    expectTypeOf<SyncStore<S>>().toExtend<Store<S, NoEvents, true>>();
+    expectTypeOf<SyncStore<S>>().not.toExtend<Store<S>>();
     expectTypeOf<SyncStore<S>['close']>().returns.toEqualTypeOf<Promise<void>>();
   });
 
@@ -70,7 +72,7 @@ describe('openStore with sync', () => {
     changed.now().tasks.scan('urgent', { gte: [5] });
     // @ts-expect-error it was dropped
     changed.now().tasks.scan('byQueue');
-    const plain: Store<S> = sync;
+    const plain: Store<S, NoEvents, true> = sync;
     expectTypeOf(plain.dropIndex('tasks', 'byQueue')).not.toHaveProperty('saveSnapshot');
     // @ts-expect-error the rows have no such field
     void sync.addIndex('tasks', 'byOwner', ['owner']);

@@ -41,6 +41,7 @@ it('every writable store with further tables, projections and events is a StoreW
   }
   needsTables(createStore({ tables }));
   needsSync(inMemory);
+  // @ts-expect-error its reads of the past return promises
   needsSync(inSyncFolder);
   // @ts-expect-error its transactions return promises
   needsSync(inFolder);

@@ -137,8 +137,6 @@ export class Refolder {
     const { retained } = this.#parts;
     const latest = this.#latestStart;
     const isWhole = retained.retainedFrom === 1;
-    // Check even if the cache could answer, so that `AsyncReadNeeded` does not depend on earlier reads.
-    if (isWhole && latest > 0) retained.checkBatch(1, this.#pacer);
     const isNear =
       (isWhole && latest < SPACING_MIN) ||
       this.#cache.nearest(group, latest - SPACING_MIN, latest) instanceof FoldCursor;

@@ -132,9 +132,9 @@ function checkHasAllCommands({ machines, settings, state }: Host, backupHead: nu
 }
 
 /** The offset of the program's last command after a batch. Rejected ones count, since other nodes may accept them. */
-function lastCommandAfter({ store }: ReplicatedFsm, after: number): number | undefined {
-  for (let offset = store.head; offset > after && offset >= store.floor; offset--)
-    if (metaOf(store.batch(offset))?.command?.startsWith('memoir.') === false) return offset;
+function lastCommandAfter({ store, setup }: ReplicatedFsm, after: number): number | undefined {
+  for (let offset = store.head; offset > after && offset >= store.retainedFrom; offset--)
+    if (metaOf(setup.batchAt(offset))?.command?.startsWith('memoir.') === false) return offset;
   return undefined;
 }
 

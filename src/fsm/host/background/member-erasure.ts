@@ -134,7 +134,7 @@ export class MemberErasure {
       if (isLeader) await proposeEmpty(deadline).catch(() => undefined);
       return;
     }
-    const { floor, head } = fsm.store;
+    const { retainedFrom: floor, head } = fsm.store;
     const upTo = fsm.indexOf(Math.min(head, Math.max(floor, (fsm.findOffset(erasedBefore) ?? 0) + 1)));
     // The leader waits for lagging followers before it compacts, or they would need another snapshot.
     if (isLeader && state.membersBehind(upTo).length > 0) return;

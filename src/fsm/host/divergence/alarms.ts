@@ -38,7 +38,7 @@ export function circumstancesOf(node: AlarmedNode): Circumstances {
 
 function commandAt({ fsm }: LoadedMachine, index: number): string | undefined {
   try {
-    const meta = metaOf(fsm.store.batch(fsm.offsetOf(index)));
+    const meta = metaOf(fsm.setup.batchAt(fsm.offsetOf(index)));
     return meta?.index === index ? meta.command : undefined;
   } catch {
     // The entry is not applied yet, or its batch is gone or unreadable. The alarm must be raised anyway.

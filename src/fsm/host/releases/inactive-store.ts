@@ -22,7 +22,7 @@ type Guard = (read: <A = object>(...args: unknown[]) => A, ...args: never[]) => 
 type Guards = Readonly<Record<string | symbol, Guard>>;
 
 interface AnyStream {
-  read(range?: object): Iterable<{ readonly type: string }>;
+  read(range?: object): AsyncIterable<{ readonly type: string }>;
 }
 
 interface Step {
@@ -43,31 +43,27 @@ export function inactiveStore(store: ReadableStore<Tables>, refusals: ReadRefusa
 }
 
 function readGuards(refusals: ReadRefusals): Guards {
-  const view: Guard = (read, ...args) => refusals.view(read(...args));
-  const batch: Guard = (read, ...args) => refusals.batch(read(...args));
+  const batch: Guard = async (read, ...args) => refusals.batch(await read<Promise<object>>(...args));
   const query: Guard = (read, given, options) => read(refusals.query(given), options);
-  const diff: Guard = (read, from, to, options?: { readonly tables?: readonly string[] }) => {
+  const diff: Guard = async (read, from, to, options?: { readonly tables?: readonly string[] }) => {
     refusals.check(options?.tables);
-    return read(from, to, options);
+    return await read(from, to, options);
   };
-  const history: Guard = (read, table, ...args) => {
+  const history: Guard = async (read, table, ...args) => {
     refusals.check([table]);
-    return read(table, ...args);
+    return await read(table, ...args);
   };
   return {
-    now: view,
-    asOf: view,
-    asOfAsync: async (read, ...args) => refusals.view(await read<Promise<object>>(...args)),
+    now: (read, ...args) => refusals.view(read(...args)),
+    asOf: async (read, ...args) => refusals.view(await read<Promise<object>>(...args)),
     read: query,
     live: query,
     snapshotThenFollow: query,
     batch,
     batchOf: batch,
-    lastBatch: batch,
+    lastBatch: (read) => refusals.batch(read()),
     diff,
-    diffAsync: async (...args) => await diff(...args),
     history,
-    historyAsync: async (...args) => await history(...args),
     async fork(read, options) {
       refusals.check(undefined);
       refusals.checkEvents(undefined);
@@ -86,17 +82,8 @@ function stepGuards(refusals: ReadRefusals): Guards {
     step && { ...step, batch: refusals.batch(step.batch), ...(step.view && { view: refusals.view(step.view) }) };
   const search: Guard = (read, condition, options) => read(refusals.query(condition), options);
   return {
-    firstWhere: (...args) => guardStep(search(...args) as Step),
-    firstWhereAsync: async (...args) => guardStep((await search(...args)) as Step),
+    firstWhere: async (...args) => guardStep((await search(...args)) as Step),
     steps(read, range) {
-      const steps = read<Iterable<Step>>(range);
-      return {
-        *[Symbol.iterator]() {
-          for (const step of steps) yield guardStep(step);
-        },
-      };
-    },
-    stepsAsync(read, range) {
       const steps = read<AsyncIterable<Step>>(range);
       return {
         async *[Symbol.asyncIterator]() {
@@ -126,7 +113,6 @@ function streamGuards(refusals: ReadRefusals): Guards {
     follow: (read, options?: object) => read(checked(options)),
     consume: (read, handler, options?: object) => read(handler, checked(options)),
     stream: (read, name) => inactiveStream(read(name), refusals),
-    streamAsync: async (read, ...args) => inactiveStream(await read<Promise<AnyStream>>(...args), refusals),
   };
 }
 
@@ -134,8 +120,8 @@ function inactiveStream(stream: AnyStream, refusals: ReadRefusals): AnyStream {
   const read = (range?: object) => {
     const events = stream.read(range);
     return {
-      *[Symbol.iterator]() {
-        for (const event of events) {
+      async *[Symbol.asyncIterator]() {
+        for await (const event of events) {
           refusals.checkEvents([event.type]);
           yield event;
         }

@@ -18,7 +18,7 @@ import { ResumingFollower } from './follower.js';
 import { resumingChanges, resumingLive, type OnError } from './observables.js';
 import { type Generation, isInterrupted, type StoreSwitch } from './store-switch.js';
 
-const GETTERS = ['lineage', 'head', 'lastErasure', 'floor', 'retainedFrom'];
+const GETTERS = ['lineage', 'head', 'lastErasure', 'retainedFrom'];
 
 type Members = Readonly<Record<string | symbol, (...args: readonly unknown[]) => unknown>>;
 

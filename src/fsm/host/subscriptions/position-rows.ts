@@ -148,7 +148,7 @@ export function inLineage<Row extends Partial<PositionRow>>(row: Row, erased: st
 
 /** The position from which a subscription gets the batch of an applied entry again, or else the oldest batch. */
 export function rewoundTo(fsm: ReplicatedFsm, row: PositionRow, index: number): Partial<PositionRow> {
-  const offset = Math.min(row.offset, fsm.findOffset(index - 1) ?? fsm.store.floor - 1);
+  const offset = Math.min(row.offset, fsm.findOffset(index - 1) ?? fsm.store.retainedFrom - 1);
   if (row.checkpoint === null) return { offset, checkpoint: null };
   const checkpoint = { ...readCheckpoint(row.checkpoint), offset, newest: offset, at: undefined };
   return { offset, checkpoint: writeCheckpoint(checkpoint) };

@@ -28,7 +28,7 @@ export const activityAnswer: Answer<'activity'> = async ({ source, projections }
   const stats = source.stats();
   const names = Object.keys(stats.tables);
   // Sample only the states in memory: older ones would have to be reconstructed.
-  const rowCounts = await countRows(source, names, Math.max(stats.history.from, source.floor - 1));
+  const rowCounts = await countRows(source, names, Math.max(stats.history.from, source.retainedFrom - 1));
   const tables = names.map((name): TableSize => {
     const { rows, past, bytes, indexes } = stats.tables[name]!;
     const sizes = Object.entries(indexes).map(([index, size]) => ({

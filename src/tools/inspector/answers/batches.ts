@@ -3,7 +3,7 @@ import { systemChangesLast, systemTableOfChange, withoutRecording } from '../../
 import type { BatchLine } from '../answers.js';
 import { eventTypeAsked, offsetAsked, type Answer } from '../inspected.js';
 import { CELL, DETAIL, shortened, shown, shownChange, shownFields } from '../shown.js';
-import { batchAt, BATCHES_AT_ONCE, batchesIn, oldestBatch, type AnyBatch, type AnyChange } from '../source.js';
+import { batchAt, BATCHES_AT_ONCE, batchesIn, type AnyBatch, type AnyChange } from '../source.js';
 import { WorkLimit } from '../work-limit.js';
 
 /** The maximum number of batches in an answer. */
@@ -27,7 +27,7 @@ export const batchesAnswer: Answer<'batches'> = async (inspected, parameters) =>
   const batches: BatchLine[] = [];
   let next = Math.min(source.head + 1, parameters.count('at', Infinity) + 1, parameters.count('before', Infinity));
   // The program may drop old batches in the meantime.
-  const oldest = (): number => Math.max(oldestBatch(source), parameters.count('after', 0) + 1);
+  const oldest = (): number => Math.max(source.retainedFrom, parameters.count('after', 0) + 1);
   const hasOlder = (): boolean => next > oldest();
   while (batches.length < limit && (await work.goOn()) && hasOlder()) {
     const older = await batchesIn(source, Math.max(oldest(), next - BATCHES_AT_ONCE), next - 1);
@@ -36,7 +36,7 @@ export const batchesAnswer: Answer<'batches'> = async (inspected, parameters) =>
       if (isWanted(batch) && batches.push(batchLine(batch)) === limit) break;
     }
   }
-  return hasOlder() ? { batches, next } : { batches, isTruncated: oldestBatch(source) > 1 };
+  return hasOlder() ? { batches, next } : { batches, isTruncated: source.retainedFrom > 1 };
 };
 
 /** A batch with its changes and its events from the position `from` on. */

@@ -1,7 +1,7 @@
 import type { FindAnswer } from '../answers.js';
 import { conditionAsked } from '../condition.js';
 import { tableName, type Answer } from '../inspected.js';
-import { oldestBatch, readAt, tableIn, type AnyChange } from '../source.js';
+import { readAt, tableIn, type AnyChange } from '../source.js';
 import { WorkLimit } from '../work-limit.js';
 import { findRows } from './row-search.js';
 import { TableChanges } from './table-changes.js';
@@ -26,7 +26,7 @@ export const findAnswer: Answer<'find'> = async (inspected, parameters): Promise
       return rows.length > 0;
     });
   const from = parameters.count('from', undefined);
-  let offset = Math.max(from ?? 0, oldestBatch(source));
+  let offset = Math.max(from ?? 0, source.retainedFrom);
   if (from !== undefined && offset > source.head) return {};
   let isReadable = await isReadableAt(offset - 1);
   if (from === undefined && isReadable && (await isIn(offset - 1))) return { found: offset - 1 };
@@ -37,7 +37,7 @@ export const findAnswer: Answer<'find'> = async (inspected, parameters): Promise
   const limit = new WorkLimit();
   while (offset <= source.head) {
     if (!(await limit.goOn())) return { ...gaps, next: offset };
-    for (const batch of await changes.from(Math.max(offset, oldestBatch(source)), source.head, isReadable)) {
+    for (const batch of await changes.from(Math.max(offset, source.retainedFrom), source.head, isReadable)) {
       const wasReadable = isReadable;
       if (affectsProjections(source, batch)) isReadable = await isReadableAt(batch.offset);
       if (!wasReadable || !isReadable) gaps = { hasGaps: true };

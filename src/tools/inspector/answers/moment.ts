@@ -5,7 +5,7 @@ import { internalsOf, PAST, SETUP, timeOf, type StoreStats } from '../../../stor
 import type { TableInfo } from '../answers.js';
 import { boundsOf, offsetAsked, type Answer } from '../inspected.js';
 import { RequestProblem } from '../request-parameters.js';
-import { batchAt, boundaryOf, oldestBatch, readAt, sizesIn, tableIn, type Moment, type Source } from '../source.js';
+import { batchAt, boundaryOf, readAt, sizesIn, tableIn, type Moment, type Source } from '../source.js';
 import { batchLine } from './batches.js';
 
 /** The tables with their keys and indexes, and the queries. */
@@ -14,7 +14,7 @@ export const schemaAnswer: Answer<'schema'> = async ({ source, title, canUndo, q
   const projections = internalsOf(source)[SETUP]?.().projections?.() ?? [];
   const described = Object.entries(tables).map(async ([name, { indexes }]) => {
     // A projection that is not built has to be folded, which takes no time for the first state.
-    const offset = boundaryOf(source, name) === Infinity && oldestBatch(source) === 1 ? 0 : source.head;
+    const offset = boundaryOf(source, name) === Infinity && source.retainedFrom === 1 ? 0 : source.head;
     const info = await readAt(source, offset, (moment) => tableInfo(moment, name, Object.keys(indexes)));
     const projection = projections.find((one) => one.tables.includes(name));
     return { ...info, ...(projection !== undefined && { projection }) };
@@ -65,7 +65,7 @@ export const momentAnswer: Answer<'moment'> = async (inspected, parameters) => {
     offset,
     ...(time !== undefined && { batchesAtTime: offset - (await offsetAt(source, time - 1)) }),
     schemaId: schemaId(tables),
-    ...(offset >= oldestBatch(source) && { batch: batchLine(await batchAt(source, offset)) }),
+    ...(offset >= source.retainedFrom && { batch: batchLine(await batchAt(source, offset)) }),
     sizes,
     hidden: internalsOf(source)[PAST]?.().newerNames?.() ?? [],
   };
@@ -82,7 +82,7 @@ async function offsetAt(source: Source, time: number): Promise<number> {
   try {
     return await readAt(source, new Date(time), ({ offset }) => offset);
   } catch (error) {
-    if (error instanceof MemoirError && error.code === 'OffsetCompacted') return oldestBatch(source) - 1;
+    if (error instanceof MemoirError && error.code === 'OffsetCompacted') return source.retainedFrom - 1;
     throw error;
   }
 }

@@ -4,7 +4,16 @@ import { internalsOf, PAST } from '../../../store/facade.js';
 import type { RowEvent } from '../answers.js';
 import { offsetAsked, tableName, type Answer } from '../inspected.js';
 import { CELL, changedFields, DETAIL, keyFromText, shownFields, shownKey } from '../shown.js';
-import { boundaryOf, readAt, tableIn, type AnyRowChange, type Source } from '../source.js';
+import {
+  BATCHES_AT_ONCE,
+  batchesIn,
+  boundaryOf,
+  readAt,
+  tableIn,
+  type AnyBatch,
+  type AnyRowChange,
+  type Source,
+} from '../source.js';
 import { linkFinder } from './links.js';
 import { keyArgument } from './rows.js';
 import { ignoreStale } from './up-to-date.js';
@@ -28,7 +37,7 @@ export const rowAnswer: Answer<'row'> = async (inspected, parameters) => {
     const argument = keyArgument(table, parts);
     return { key: argument, row: table.get(argument) };
   });
-  const near = changesNear(source, name, key, offset);
+  const near = await changesNear(source, name, key, offset);
   const isHot = near.length === CHANGES_MAX;
   const all = isHot ? near : (await readableHistory(source, name, key)).toReversed();
   const later = all.filter((change) => change.offset > offset).length;
@@ -46,7 +55,9 @@ export const rowAnswer: Answer<'row'> = async (inspected, parameters) => {
 
 /** The readable history of a row. If a release has changed its projection, the history begins at the rebuild. */
 async function readableHistory(source: Source, table: string, key: unknown): Promise<readonly AnyRowChange[]> {
-  const read = (from: number) => source.historyAsync(table, key, { from }).catch(ignoreStale);
+  // With a signal, a store in memory also reads in time slices.
+  const { signal } = new AbortController();
+  const read = (from: number) => source.history(table, key, { from, signal }).catch(ignoreStale);
   let refused = source.retainedFrom;
   let changes = await read(refused);
   if (changes !== undefined) return changes;
@@ -63,15 +74,15 @@ async function readableHistory(source: Source, table: string, key: unknown): Pro
  * The changes of a row in the batches around a moment, newest first. For a row that changes all the time, these are
  * enough, and its whole history would take long to read.
  */
-function changesNear(source: Source, table: string, key: unknown, offset: number): readonly AnyRowChange[] {
-  const oldest = Math.max(source.floor - 1, boundaryOf(source, table));
+async function changesNear(source: Source, table: string, key: unknown, offset: number) {
+  const oldest = Math.max(source.retainedFrom - 1, boundaryOf(source, table));
   if (offset < oldest) return [];
   const past = internalsOf(source)[PAST]?.();
-  const search = (from: number, to: number, limit: number): readonly AnyRowChange[] => {
+  const search = async (from: number, to: number, limit: number): Promise<readonly AnyRowChange[]> => {
     const found: AnyRowChange[] = [];
-    const step = from < to ? 1 : -1;
-    for (let at = from, searched = 0; at !== to && found.length < limit && searched < SEARCHED_MAX; at += step) {
-      const batch = source.batch(at);
+    let searched = 0;
+    for await (const batch of batchesBetween(source, from, to)) {
+      if (found.length >= limit || searched >= SEARCHED_MAX) break;
       searched += batch.changes.length;
       const change = batch.changes.find((one) => one.table === table && equalPlain(one.key, key));
       const version = change && { ...batch, ...change };
@@ -79,9 +90,18 @@ function changesNear(source: Source, table: string, key: unknown, offset: number
     }
     return found;
   };
-  const before = search(offset, Math.max(oldest, offset - BATCHES_MAX), CHANGES_MAX);
-  const after = search(offset + 1, Math.min(source.head, offset + BATCHES_MAX) + 1, CHANGES_MAX - before.length);
+  const before = await search(offset, Math.max(oldest, offset - BATCHES_MAX), CHANGES_MAX);
+  const after = await search(offset + 1, Math.min(source.head, offset + BATCHES_MAX) + 1, CHANGES_MAX - before.length);
   return [...after.toReversed(), ...before];
+}
+
+/** The batches from one offset up to or down to another, which is excluded. Batches can be large, so it starts with one. */
+async function* batchesBetween(source: Source, from: number, to: number): AsyncGenerator<AnyBatch> {
+  for (let at = from, count = 1; at !== to; count = Math.min(2 * count, BATCHES_AT_ONCE)) {
+    const next = at < to ? Math.min(to, at + count) : Math.max(to, at - count);
+    yield* at < to ? await batchesIn(source, at, next - 1) : (await batchesIn(source, next + 1, at)).toReversed();
+    at = next;
+  }
 }
 
 function eventOf({ offset, at, meta, kind, before, after }: AnyRowChange): RowEvent {

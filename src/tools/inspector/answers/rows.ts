@@ -3,7 +3,7 @@ import { conditionAsked } from '../condition.js';
 import { offsetAsked, tableName, type Answer } from '../inspected.js';
 import { RequestProblem } from '../request-parameters.js';
 import { CELL, differentNames, keyToText, shownFields } from '../shown.js';
-import { oldestBatch, readAt, tableIn, type AnyTable, type Row } from '../source.js';
+import { readAt, tableIn, type AnyTable, type Row } from '../source.js';
 import { WorkLimit } from '../work-limit.js';
 import { linkFinder } from './links.js';
 import { findRows, type Search } from './row-search.js';
@@ -38,7 +38,7 @@ export const rowsAnswer: Answer<'rows'> = async (inspected, parameters) => {
     return { ...found, ...facts };
   });
   const since = parameters.count('since', undefined);
-  const isReadable = since !== undefined && since >= oldestBatch(source) - 1 && since <= source.head;
+  const isReadable = since !== undefined && since >= source.retainedFrom - 1 && since <= source.head;
   const linksOf = await linkFinder(source, name);
   const show = (earlier: AnyTable | undefined): readonly ShownRow[] =>
     rows.map(({ row, position }) => ({

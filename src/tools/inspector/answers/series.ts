@@ -4,7 +4,7 @@ import type { SeriesAnswer } from '../answers.js';
 import { conditionAsked } from '../condition.js';
 import { tableName, type Answer } from '../inspected.js';
 import { RequestProblem, type RequestParameters } from '../request-parameters.js';
-import { batchAt, oldestBatch, tableIn, type Moment, type Source } from '../source.js';
+import { batchAt, tableIn, type Moment, type Source } from '../source.js';
 import { countSeries } from './count-series.js';
 import type { Span } from './series-span.js';
 import { sqlSeries } from './sql-series.js';
@@ -33,9 +33,9 @@ const INTERVALS = [
 export const seriesAnswer: Answer<'series'> = async (inspected, parameters, { signal }) => {
   const { source, sql } = inspected;
   const to = parameters.count('to', source.head);
-  if (to < oldestBatch(source)) return { problem: 'The store has no batches to draw.' };
+  if (to < source.retainedFrom) return { problem: 'The store has no batches to draw.' };
   const draw = async (read: (moment: Moment) => unknown, series: (span: Span) => Promise<SeriesAnswer>) => {
-    const oldest = oldestBatch(source);
+    const oldest = source.retainedFrom;
     const first = parameters.text('from') === undefined ? await firstReadable(source, to, read) : oldest;
     const span = await spanAsked(source, parameters, first, to);
     return { ...(await series(span)), ...(first > oldest && { builtAt: first }), ...(span.isCut && { isCut: true }) };

@@ -1,5 +1,4 @@
-import { binarySearch } from '../../../core/facade.js';
-import { internalsOf, PAST, type AnyStream } from '../../../store/facade.js';
+import { internalsOf, PAST } from '../../../store/facade.js';
 import type { ShownRow, StreamEventLine } from '../answers.js';
 import { eventTypeAsked, offsetAsked, type Answer } from '../inspected.js';
 import { RequestProblem } from '../request-parameters.js';
@@ -43,18 +42,18 @@ export const eventsAnswer: Answer<'events'> = async (inspected, parameters) => {
   const limit = parameters.count('limit', 100, ITEMS_MAX);
   if (!(await streamHeads(source)).has(name)) return { items: [] };
   const before = parameters.count('before', Infinity);
-  const { stream, last, floor } = await openAt(source, name, offsetAsked(inspected, parameters), { before, after });
+  const { stream, last, floor } = await openAt(source, name, offsetAsked(inspected, parameters), before);
   const items: StreamEventLine[] = [];
   const work = new WorkLimit();
-  for (const { position, offset, at, type, data } of stream.read({ from: floor, to: last, reverse: true })) {
+  // A shared log loads the whole stream for a range that has an old event, so the range is as short as possible.
+  const range = { from: floor, to: last, reverse: true, limit: wanted === undefined ? limit + 1 : Infinity };
+  for await (const { position, offset, at, type, data } of stream.read(range)) {
     if (offset <= after) return { items };
     if (items.length === limit) return { items, next: position + 1 };
     if (wanted === undefined || type === wanted) items.push({ position, offset, at, type, data: shown(data, CELL) });
-    // During a pause, the next events can leave the memory. Reading `floor` can take milliseconds.
-    if (!(await work.goOn()) || (work.hasPaused && stream.floor > floor)) return { items, next: position };
+    if (!(await work.goOn())) return { items, next: position };
   }
-  // A shared log may have older events than those in memory.
-  return floor > 1 && last >= floor ? { items, next: floor } : { items, isTruncated: floor > 1 };
+  return { items, isTruncated: floor > 1 };
 };
 
 async function streamHeads(source: Source): Promise<ReadonlyMap<string, number>> {
@@ -63,17 +62,17 @@ async function streamHeads(source: Source): Promise<ReadonlyMap<string, number>>
   return heads;
 }
 
-/** Opens a stream, and finds its last position at an offset. It loads old events only if memory has none that fit. */
-async function openAt(source: Source, name: string, offset: number, { before = Infinity, after = 0 } = {}) {
-  const search = (stream: AnyStream) => {
-    const { floor, head } = stream;
-    const isLater = (from: number): boolean => {
-      const [event] = stream.read({ from, limit: 1 });
-      return event === undefined || event.offset > offset;
-    };
-    return { stream, floor, last: binarySearch(floor, Math.min(before, head + 1), isLater) - 1 };
-  };
-  const recent = search(source.stream(name));
-  const isEnough = recent.floor === 1 || recent.last >= recent.floor || after >= source.floor;
-  return isEnough ? recent : search(await source.streamAsync(name));
+/** Opens a stream, and finds its last position that is at or before an offset, and before a position. */
+async function openAt(source: Source, name: string, offset: number, before = Infinity) {
+  const stream = source.stream(name);
+  const floor = await stream.floor;
+  let last = floor - 1;
+  let end = Math.min(before, stream.head + 1);
+  // The search begins with the newest event, which is usually the answer, and in memory.
+  for (let from = end - 1; end - last > 1; from = Math.floor((last + end) / 2)) {
+    const [event] = await Array.fromAsync(stream.read({ from, limit: 1 }));
+    if (event === undefined || event.offset > offset) end = from;
+    else last = from;
+  }
+  return { stream, floor, last };
 }

@@ -1,6 +1,6 @@
 import { MemoirError } from '../../../core/facade.js';
 import { projectionsIn } from '../../../store/facade.js';
-import { batchesFrom, boundariesOf, oldestBatch, readAt, type AnyBatch, type Moment, type Source } from '../source.js';
+import { batchesFrom, boundariesOf, readAt, type AnyBatch, type Moment, type Source } from '../source.js';
 import { WorkLimit } from '../work-limit.js';
 
 /** A `catch` handler that turns `ProjectionStale` into undefined, and rethrows other errors. */
@@ -21,7 +21,7 @@ export async function canRead(source: Source, offset: number, read: (moment: Mom
 
 /** The first batch after which the tables that `read` uses are up to date. Without one, it is `last`. */
 export async function firstReadable(source: Source, last: number, read: (moment: Moment) => unknown): Promise<number> {
-  let offset = oldestBatch(source);
+  let offset = source.retainedFrom;
   if (await canRead(source, offset, read)) return offset;
   const work = new WorkLimit();
   while (offset < last) {

@@ -86,9 +86,7 @@ export class Policy {
       this.#served = like.#served;
       this.servedRelations = like.servedRelations;
       // The tables of each store have their own history of names and versions.
-      this.allTables = detached(() =>
-        store.read((view) => new Map(Array.from(like.allTables.keys(), (name) => [name, tableOf(view, name)]))),
-      );
+      this.allTables = definitionsIn(store, [...like.allTables.keys()]);
       for (const name of like.tables.keys()) this.tables.set(name, this.allTables.get(name)!);
       return;
     }
@@ -96,17 +94,16 @@ export class Policy {
     for (const [type, rule] of this.#eventRules)
       if (!['function', 'boolean'].includes(typeof rule))
         throw invalidOption(`events.${type}`, 'must be true, false or a function');
-    using view = detached(() => store.asOf(store.head));
-    const isSyncable = (name: string): boolean => !systemTable({ name, primaryKey: tableOf(view, name).primaryKey });
-    const names = Object.keys(store.stats().tables).filter(isSyncable);
+    const stored = definitionsIn(store, Object.keys(store.stats().tables));
+    this.allTables = new Map([...stored].filter(([name, { primaryKey }]) => !systemTable({ name, primaryKey })));
+    const names = [...this.allTables.keys()];
     for (const [name, rule] of Object.entries(access)) {
       if (!names.includes(name)) throw invalidOption(`access.${name}`, `is not a table: use ${names.join(', ')}`);
       checkRule(`access.${name}`, rule);
-      this.tables.set(name, tableOf(view, name));
+      this.tables.set(name, stored.get(name)!);
     }
-    this.allTables = new Map(names.map((name) => [name, tableOf(view, name)]));
     // Use stub readers: the view's own readers throw for a projection that is not built yet.
-    const readers = Object.fromEntries(names.map((name) => [name, readerWith(tableOf(view, name))]));
+    const readers = Object.fromEntries(names.map((name) => [name, readerWith(stored.get(name)!)]));
     this.#all = queryOnView(readers, names, relations);
     this.servedRelations = this.#between(relations as Relations);
     this.#served = queryOnView(readers, [...this.tables.keys()], this.servedRelations);
@@ -306,4 +303,8 @@ function blaming<A>(path: string, work: () => A): A {
     const problem = cause instanceof Error ? cause.message : String(cause);
     throw Object.assign(invalidOption(path, `has failed: ${problem}`), { cause });
   }
+}
+
+function definitionsIn(store: ServerParts['store'], names: readonly string[]): ReadonlyMap<string, TableDefinition> {
+  return detached(() => store.read((view) => new Map(names.map((name) => [name, tableOf(view, name)]))));
 }

@@ -30,18 +30,18 @@ const WINDOW_MS = 80;
 /** Of a window with large rows, only the newest changes up to this size are kept. The next window reads the others. */
 const HELD_BYTES_MAX = 4 * WINDOW_BYTES;
 
-/** A call of `historyAsync` is aborted after this time, which bounds what it decodes. */
+/** A call of `history` is aborted after this time, which bounds what it decodes. */
 const LOOKUP_MS = 200;
 
 /**
- * `historyAsync` visits all in-memory versions of a row without pausing. It is avoided if `BUSY_SAMPLES` sampled
+ * `history` visits all in-memory versions of a row without pausing. It is avoided if `BUSY_SAMPLES` sampled
  * batches change the row. The sampling distance is prime, so that few periodic write patterns are missed.
  */
 const BUSY_SAMPLES = 16;
 const SAMPLE_DISTANCE = 1021;
 
 /**
- * Reads the changes of a row backwards, in windows of bounded size. `historyAsync` finds the few changes of a row in a
+ * Reads the changes of a row backwards, in windows of bounded size. `history` finds the few changes of a row in a
  * long log quickly, but returns them all at once. So the batches of a row with many changes are scanned instead.
  * So are those of a recomputed table up to its boundary, since their fold must be charged.
  */
@@ -177,11 +177,13 @@ export class RowVersions {
     const { table, key } = this.#range;
     const controller = new AbortController();
     const cancelTimer = startTimer(LOOKUP_MS, () => controller.abort());
-    const reading = store.historyAsync(table, key, { from: first, to: this.#last, signal: controller.signal });
-    const inTime = reading.finally(cancelTimer).catch((error: unknown) => {
-      const isTooLarge = error instanceof MemoirError && error.reason === 'PastTooLarge';
-      if (!controller.signal.aborted && !isTooLarge) throw error;
-    });
+    const reading = store.history(table, key, { from: first, to: this.#last, signal: controller.signal });
+    const inTime = Promise.resolve(reading)
+      .finally(cancelTimer)
+      .catch((error: unknown) => {
+        const isTooLarge = error instanceof MemoirError && error.reason === 'PastTooLarge';
+        if (!controller.signal.aborted && !isTooLarge) throw error;
+      });
     const changes = (yield* settled(inTime)) as readonly StoredChange[] | undefined;
     const isInMemory = reader.states.viewAt(first - 1) !== undefined;
     for (const change of changes ?? []) {

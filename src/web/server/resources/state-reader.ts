@@ -99,12 +99,12 @@ export class StateReader {
 
   /**
    * Waits until the last erasure has removed its values from the history, which happens after its batch commits. Uses
-   * `historyAsync`, which waits for that even if it then reads nothing.
+   * `history`, which waits for that even if it then reads nothing.
    */
   *awaitErasure(): Steps<void> {
     const { lastErasure } = this.#store;
     if (lastErasure === this.#endedErasure) return;
-    yield this.#store.historyAsync('', [], { signal: AbortSignal.abort() }).catch(() => undefined);
+    yield Promise.resolve(this.#store.history('', [], { signal: AbortSignal.abort() })).catch(() => undefined);
     this.#endedErasure = lastErasure;
   }
 
@@ -118,7 +118,7 @@ export class StateReader {
     const store = this.#store;
     const { lineage, offset } = typeof point === 'number' ? { lineage: store.lineage, offset: point } : point;
     if (!isRecorded && offset < Math.max(...this.boundaries.values())) return false;
-    const isRetained = lineage === store.lineage && offset >= store.floor - 1 && offset <= store.head;
+    const isRetained = lineage === store.lineage && offset >= store.retainedFrom - 1 && offset <= store.head;
     return isRetained && !this.states.isWrongInMemory(offset) && this.states.viewAt(offset) !== undefined;
   }
 
@@ -199,7 +199,7 @@ export class StateReader {
       yield previous;
       request.signal.throwIfAborted();
       using charge = request.charge();
-      const opening = this.#store.asOfAsync(point, { label: LABEL, signal: ended.signal });
+      const opening = this.#store.asOf(point, { label: LABEL, signal: ended.signal });
       // Do not charge for a state that opens within one event loop turn: the store already had it in memory.
       const isAtHand = (yield Promise.race([opening, host.pause()])) !== undefined;
       if (!isAtHand) charge.resize(this.#rebuiltBytes());

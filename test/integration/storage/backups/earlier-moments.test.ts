@@ -60,7 +60,7 @@ it('restores rows, projections, sequences, streams and ids as they were', async 
   for (const at of [1, 2, 3, 4]) {
     await restore(`at-${at}`, { at });
     await using store = await openStore({ ...shop, log: logIn(`at-${at}`) });
-    expect([store.head, store.stateHash(), store.asOf(1).orders.size]).toEqual([at, hashes[at], 1]);
+    expect([store.head, store.stateHash(), (await store.asOf(1)).orders.size]).toEqual([at, hashes[at], 1]);
   }
   await expect(restore('gone', { at: 0 })).rejects.toThrow('the offsets 1 to 5 can be restored');
 });
@@ -107,7 +107,7 @@ async function deploy(next: Release): Promise<void> {
 
 async function rowsIn(name: string, definitions: Release, at?: number): Promise<unknown> {
   await using store = await openStore({ ...definitions, log: logIn(name) });
-  return [...store.asOf(at ?? store.head)[Object.keys(definitions.tables)[0]!]!.scan()];
+  return [...(await store.asOf(at ?? store.head))[Object.keys(definitions.tables)[0]!]!.scan()];
 }
 
 it.each([

@@ -268,7 +268,7 @@ describe('a restore', () => {
     await restore(at);
     await using store = await open(restored);
     const changed = { code: 'LineageChanged' };
-    expect(() => store.asOf(position)).toThrow(expect.objectContaining(changed));
+    await expect(store.asOf(position)).rejects.toThrow(expect.objectContaining(changed));
     await expect(readNamedUpTo(store, { name: 'search', from: 1 })).rejects.toMatchObject(changed);
     await store.transact((tx) => tx.emit('Joined', {}));
     await expect(store.effects.idle()).rejects.toMatchObject(changed);

@@ -36,7 +36,7 @@ async function serveSharedLog() {
   await writer.saveSnapshot();
   const store = await open();
   onTestFinished(() => store.close());
-  expect(store.floor).toBeGreaterThan(100);
+  expect(store.retainedFrom).toBeGreaterThan(100);
   const { get, find } = await serve(inspector(store, { sql: sqlOn(describeSchema({ tables })) }));
   const draw = async (asked: Readonly<Record<string, string | number>>) => {
     const points: SeriesPoint[] = [];

@@ -38,7 +38,7 @@ describe('streams', () => {
         tx.emit('Counted', { count }, { stream: 'all' });
         tx.emit('Noted', { note: '' }, { stream: count % 2 === 0 ? 'all' : `odd-${count}` });
       });
-    expect(store.stream('all').floor).toBeGreaterThan(1);
+    expect(store.stats().log.batches).toBeLessThan(store.head);
     const { get } = await serve(inspector(store));
     expect(await streamsOf(get)).toEqual(['"all" 9', '"odd-1" 1', '"odd-3" 1', '"odd-5" 1']);
     expect(await streamsOf(get, { at: 3 })).toEqual(['"all" 4', '"odd-1" 1', '"odd-3" 1']);
@@ -65,7 +65,7 @@ describe('streams', () => {
     expect(await streamsOf(get, { at: 3 })).toEqual(['"kept" 2', '"logged"']);
   });
 
-  it('ask for their floor only after a pause, since that can read files', async () => {
+  it('ask for their floor only once, since that can read files', async () => {
     const store = createStore({ tables, events });
     for (let count = 0; count < 50; count++) store.transact((tx) => tx.emit('Counted', { count }, { stream: 'all' }));
     const { get } = await serve(inspector(store));

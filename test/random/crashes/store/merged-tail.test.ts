@@ -46,10 +46,12 @@ async function answersOf(life: MergedLife, store: Store, onPast: () => void) {
   const present = { head, rows: rowsIn(store.now()), hash: life.stateHash && store.stateHash() };
   const heads = ['stream-0', 'stream-1', 'state-0', 'state-1'].map((name) => store.stream(name).head);
   onPast();
-  const past = [0.85, 0.15, 0.6, 0.62].map((share) => attempt(() => rowsIn(store.asOf(Math.floor(share * head)))));
+  const past = [];
+  for (const share of [0.85, 0.15, 0.6, 0.62])
+    past.push(await store.asOf(Math.floor(share * head)).then(rowsIn, describeError));
   const repeats = [];
   for (let offset = Math.max(1, head - 12); offset <= head; offset++) {
-    const { id } = store.batch(offset);
+    const { id } = await store.batch(offset);
     if (id !== undefined) repeats.push((await store.transact(() => undefined, { id })).offset);
   }
   store.check();

@@ -83,9 +83,12 @@ class Program {
     const offsets = Array.from({ length: store.head }, (_, i) => i + 1);
     const state = {
       rows: [...store.now().items.scan('byN')],
-      batches: offsets.map((offset) => store.batch(offset)),
-      past: offsets.filter((offset) => offset % 5 === 0).map((offset) => rowsAt(store, offset)),
       consumers: store.consumers().map(({ name, offset, status }) => ({ name, offset, status })),
+      batches: await Array.fromAsync(offsets, (offset) => store.batch(offset)),
+      past: await Array.fromAsync(
+        offsets.filter((offset) => offset % 5 === 0),
+        (offset) => rowsAt(store, offset),
+      ),
     };
     this.#resumeEffect();
     await store.effects.idle();
@@ -103,8 +106,8 @@ class Program {
   }
 }
 
-function rowsAt(store: Store, offset: number): readonly unknown[] {
-  using view = store.asOf(offset);
+async function rowsAt(store: Store, offset: number): Promise<readonly unknown[]> {
+  using view = await store.asOf(offset);
   return [...view.items.scan()];
 }
 

@@ -37,12 +37,16 @@ export const compaction = feature({
         }),
       },
       check() {
-        const { floor } = world.writer;
-        if (floor > 1) tookEffect();
+        const { retainedFrom } = world.writer;
+        if (retainedFrom > 1) tookEffect();
         // Then `keep` limits only what is in memory.
         if (world.features.has('history on disk')) return;
         model.keptFrom = Math.max(model.keptFrom, model.head - keep + 1);
-        expectTrue('batches are dropped too early', floor <= model.keptFrom || world.kind === 'state machine', floor);
+        expectTrue(
+          'batches are dropped too early',
+          retainedFrom <= model.keptFrom || world.kind === 'state machine',
+          retainedFrom,
+        );
       },
     };
   },

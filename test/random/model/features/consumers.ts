@@ -87,7 +87,7 @@ export const consumers = feature({
     async function startOrStop({ id, back, hold }: Start): Promise<void> {
       const follower = running.get(id);
       if (running.delete(id)) return follower!.stop();
-      const from = Math.max(world.reader.floor, model.head + 1 - back);
+      const from = Math.max(world.oldestRetained(world.reader), model.head + 1 - back);
       const position = { next: [from], heldFrom: hold ? 0 : Infinity };
       running.set(id, new Follower(world, world.reader, position, { from, hold }));
     }

@@ -3,7 +3,7 @@ import * as t from 'io-ts';
 import { event } from '../../../../src/entries/index.js';
 import { feature } from '../harness/feature.js';
 import { expectMatch, expectTrue } from '../harness/match.js';
-import { attempt, until } from '../harness/outcome.js';
+import { attemptAsync, until } from '../harness/outcome.js';
 import { statement, step } from '../harness/part.js';
 import type { Event } from '../harness/store-types.js';
 import { KEYS, TEXTS } from './rows.js';
@@ -28,17 +28,19 @@ export const events = feature({
     let drawn = 0;
 
     async function read(name: string): Promise<void> {
-      const findsFloor = (): boolean => attempt(() => world.reader.stream(name).floor).code !== 'OffsetCompacted';
+      const findsFloor = async (): Promise<boolean> =>
+        (await attemptAsync(() => world.reader.stream(name).floor)).code !== 'OffsetCompacted';
       if (world.kind === 'read-only') await until('the reader notices that files were deleted', findsFloor);
       for (const store of world.stores) {
         const stream = store.stream(name);
-        const all = model.eventsOf(name);
-        const wanted = model.streamOf(name).filter(({ offset }) => offset >= store.floor);
-        const missing = wanted.filter(({ position }) => position! < stream.floor);
+        const readFrom = (from: number) => Array.fromAsync(world.readPast(() => stream.read({ from })));
+        const floor = await world.readPast(() => stream.floor);
+        const oldest = world.oldestRetained(store);
+        const missing = model.streamOf(name).filter(({ offset, position }) => offset >= oldest && position! < floor);
         expectTrue('a stream lacks events of batches that are kept', missing.length === 0, missing);
-        expectEvents(world.share([...stream.read({ from: stream.floor })], 'copy'), all.slice(stream.floor - 1));
-        if (stream.floor === 1) continue;
-        expectMatch('reading dropped events', attempt(() => [...stream.read({ from: 1 })]).code, 'OffsetCompacted');
+        expectEvents(world.share(await readFrom(floor), 'copy'), model.eventsOf(name).slice(floor - 1));
+        if (floor > 1)
+          expectMatch('reading dropped events', (await attemptAsync(() => readFrom(1))).code, 'OffsetCompacted');
       }
     }
 

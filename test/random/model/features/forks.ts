@@ -34,7 +34,7 @@ export const forks = feature({
 
     async function checkOrigin(fork: Store, parent: Store, at: number): Promise<void> {
       for (const offset of new Set([at, world.oldestCertain(parent) - 1])) {
-        using view = await fork.asOfAsync(offset);
+        using view = await fork.asOf(offset);
         world.checkView(view, offset);
       }
       for (const name of STREAMS) {

@@ -1,27 +1,34 @@
-import type { DiffOptions } from '../../../../src/entries/index.js';
+import type { DiffOptions, ReadOptions } from '../../../../src/entries/index.js';
 import { feature } from '../harness/feature.js';
+import { ON_A_LOG } from '../harness/kinds.js';
 import { expectMatch, expectTrue } from '../harness/match.js';
-import { difference } from '../harness/model.js';
-import { attempt, attemptAsync, until } from '../harness/outcome.js';
+import { difference, rowsOf } from '../harness/model.js';
+import { attemptAsync, until } from '../harness/outcome.js';
 import { step } from '../harness/part.js';
-import type { Store } from '../harness/store-types.js';
+import type { Db, Store } from '../harness/store-types.js';
 import type { World } from '../harness/world.js';
 import { KEYS } from './rows.js';
 
-/** The synchronous methods that read the past, or those that return promises. They reach back to `oldest`. */
-function pastOf(store: Store, isAsync: boolean, oldestRetained: number) {
-  const oldest = isAsync ? oldestRetained : store.floor;
-  const range = { from: oldest };
+/** The methods that read the past. They reach back to `oldest`, whatever is in memory. */
+function pastOf(world: World, store: Store, hasSignal: boolean) {
+  const oldest = world.oldestRetained(store);
+  const given: ReadOptions = hasSignal ? { signal: new AbortController().signal } : {};
+  const range = { from: oldest, ...given };
+  const read = <A>(call: () => A): A => world.readPast(call, hasSignal);
   return {
+    store,
     oldest,
-    whole: (table: string, key: string) => (isAsync ? store.historyAsync(table, key) : store.history(table, key)),
-    isFirst: !isAsync || oldest === store.retainedFrom,
-    asOf: (offset: number) => (isAsync ? store.asOfAsync(offset) : store.asOf(offset)),
-    steps: () => (isAsync ? store.stepsAsync(range) : store.steps(range)),
+    isFirst: oldest === store.retainedFrom,
+    whole: (table: string, key: string) => read(() => store.history(table, key, given)),
+    asOf: (offset: number) => read(() => store.asOf(offset, given)),
+    batch: (offset: number) => world.readPast(() => store.batch(offset)),
+    batchOf: (id: string) => world.readPast(() => store.batchOf(id)),
+    steps: () => read(() => store.steps(range)),
     diff: (from: number, to: number, options: DiffOptions) =>
-      isAsync ? store.diffAsync(from, to, options) : store.diff(from, to, options),
-    history: (table: string, key: string) =>
-      isAsync ? store.historyAsync(table, key, range) : store.history(table, key, range),
+      read(() => store.diff(from, to, { ...options, ...given })),
+    history: (table: string, key: string) => read(() => store.history(table, key, range)),
+    firstWhere: (condition: (db: Db) => boolean) =>
+      read(() => store.firstWhere(condition as never, { from: oldest - 1, ...given })),
   };
 }
 
@@ -32,9 +39,7 @@ export async function readDiff<A>(world: World, diff: (options: DiffOptions) => 
   const outcome = await attemptAsync(() => diff({}));
   if (outcome.code === undefined) return outcome.value;
   const mayBeStale = world.redefinitions > 0 || world.model.entries.some(({ erased }) => erased !== undefined);
-  // To fold the earlier rows again, a synchronous diff would need batches that a shared log must load.
-  const isRefused = outcome.code === 'ProjectionStale' || outcome.reason === 'AsyncReadNeeded';
-  expectTrue('a diff fails', mayBeStale && isRefused, outcome);
+  expectTrue('a diff fails', mayBeStale && outcome.code === 'ProjectionStale', outcome);
   return await diff({ tables: Object.keys(world.tables) });
 }
 
@@ -53,6 +58,37 @@ export const history = feature({
         }
         if (isFirst && oldest > 1)
           expectMatch('a dropped state', (await attemptAsync(() => asOf(oldest - 2))).code, 'OffsetCompacted');
+      },
+      async batch({ oldest, isFirst, batch, batchOf }: Past): Promise<void> {
+        for (const offset of offsetsFrom(oldest)) {
+          const { id } = model.entries[offset]!;
+          const found = world.share(await batch(offset));
+          expectMatch('the offset of a batch', found.offset, offset);
+          transactions.expectBatch(found);
+          if (id !== undefined) expectMatch('the batch of an id', world.share(await batchOf(id)), found);
+        }
+        expectMatch('the batch of an unknown id', await batchOf('unknown'), undefined);
+        if (isFirst && oldest > 1)
+          expectMatch('a dropped batch', (await attemptAsync(() => batch(oldest - 1))).code, 'OffsetCompacted');
+      },
+      async firstWhere({ oldest, firstWhere }: Past): Promise<void> {
+        for (const [table, keys] of Object.entries(KEYS)) {
+          const found = await firstWhere((db) => db[table]!.get(keys[0]!) !== undefined);
+          const hasRow = (offset: number) => rowsOf(model.stateAt(offset), table).some((row) => row['id'] === keys[0]);
+          expectMatch('the first state with a row', found?.offset, offsetsFrom(oldest - 1).find(hasRow));
+        }
+      },
+      async changes({ store, oldest }: Past): Promise<void> {
+        const expected = offsetsFrom(oldest);
+        const offsets: number[] = [];
+        const errors: unknown[] = [];
+        const subscription = store
+          .changes({ from: oldest, erasures: 'handled' })
+          .subscribe({ next: ({ offset }) => offsets.push(offset), error: (error) => errors.push(error) });
+        expectMatch('the batches that arrive during subscribe', offsets, world.is(ON_A_LOG) ? [] : expected);
+        await until('old batches arrive', () => errors.length > 0 || offsets.length >= expected.length);
+        subscription.unsubscribe();
+        expectMatch('the old batches of changes', [offsets.slice(0, expected.length), errors], [expected, []]);
       },
       async steps({ oldest, steps }: Past): Promise<void> {
         if (oldest > model.head) return;
@@ -91,11 +127,11 @@ export const history = feature({
       },
     };
 
-    async function read({ method, isAsync }: { method: keyof typeof readers; isAsync: boolean }): Promise<void> {
-      const findsFloor = (): boolean =>
-        attempt(() => world.reader.batch(world.reader.floor)).code !== 'OffsetCompacted';
+    async function read({ method, hasSignal }: { method: keyof typeof readers; hasSignal: boolean }): Promise<void> {
+      const findsFloor = async (): Promise<boolean> =>
+        (await attemptAsync(() => world.reader.batch(world.reader.retainedFrom))).code !== 'OffsetCompacted';
       if (world.kind === 'read-only') await until('the reader notices that files were deleted', findsFloor);
-      for (const store of world.stores) await readers[method](pastOf(store, isAsync, world.oldestRetained(store)));
+      for (const store of world.stores) await readers[method](pastOf(world, store, hasSignal));
       if (model.head > 0) tookEffect();
     }
 
@@ -104,12 +140,13 @@ export const history = feature({
       steps: {
         'read the past': step({
           weight: 3,
-          draw: (random) => ({ method: random.pick(methods), isAsync: random.bool(0.5) }),
+          draw: (random) => ({ method: random.pick(methods), hasSignal: random.bool(0.5) }),
           run: read,
         }),
       },
       async finish() {
-        for (const method of ['steps', 'history'] as const) await read({ method, isAsync: false });
+        for (const method of ['steps', 'history', 'batch', 'changes'] as const)
+          await read({ method, hasSignal: false });
       },
     };
   },

@@ -33,9 +33,9 @@ export const imports = feature({
       const offsets = [...model.entries.keys()].slice(until(early - 1) + 1, until(late) + 1);
       const [from, to] = [new Date(early), new Date(late)];
       const stepped = [];
-      for await (const { batch } of store.stepsAsync({ from, to })) stepped.push(batch.offset);
+      for await (const { batch } of store.steps({ from, to })) stepped.push(batch.offset);
       expectMatch('the steps between two Dates', stepped, offsets);
-      const changes = await readDiff(world, (options) => store.diffAsync(from, to, options));
+      const changes = await readDiff(world, (options) => store.diff(from, to, options));
       const found = transactions.ofTables(world.share(changes));
       expectMatch('a diff of two Dates', found, difference(model.stateAt(until(early)), model.stateAt(until(late))));
       if (offsets.length === 0) return;

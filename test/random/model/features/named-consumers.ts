@@ -98,6 +98,8 @@ class Consumer {
       expectTrue('a named consumer misses a batch', lost.length === 0, { offset, lost });
     }
     if (!isMarker && lastErasure === writer.lastErasure) transactions.expectBatch(batch);
+    // It had lost nothing to the restore, and has now moved past it.
+    if (batch.offset > (this.restoredAt ?? Infinity)) this.restoredAt = undefined;
     this.next = batch.offset + 1;
     ack();
     return true;
@@ -118,7 +120,7 @@ export const namedConsumers = feature({
     let hasSkippedRestore = false;
 
     function startOrStop({ name, back, holdLimit }: Start): void {
-      const from = Math.max(world.writer.floor, model.head + 1 - back);
+      const from = Math.max(world.oldestRetained(world.writer), model.head + 1 - back);
       const consumer = consumers.get(name) ?? new Consumer(world, name, from);
       consumers.set(name, consumer);
       if (consumer.isRunning) consumer.stop();

@@ -55,7 +55,7 @@ export const rebuilds = feature({
             if (outcome.value === undefined)
               return expectTrue(
                 'a rebuild fails',
-                outcome.code === 'OffsetCompacted' && world.writer.floor > 1,
+                outcome.code === 'OffsetCompacted' && world.writer.retainedFrom > 1,
                 outcome,
               );
             [version, since] = [version + 1, outcome.value.offset];

@@ -80,13 +80,13 @@ export const recordedCommands = feature({
           one.incomplete = 'erased';
         }
       },
-      check() {
+      async check() {
         for (const store of new Set([world.writer, world.reader])) {
-          for (let offset = store.floor; offset <= store.head; offset++) {
+          for (let offset = store.retainedFrom; offset <= store.head; offset++) {
             const outcome = model.entries[offset]?.outcome;
             const one = sent.get(outcome?.['id']);
             if (one === undefined) continue;
-            const { input, user, incomplete } = recordedCommand(store.batch(offset))!;
+            const { input, user, incomplete } = recordedCommand(await store.batch(offset))!;
             // An erasure may have changed the rest of the batch, which can delete expired rows.
             const isErasedLater = model.entries.slice(offset).some(({ erased }) => erased !== undefined);
             const unchanged = isErasedLater ? anyOf(one.incomplete, 'erased') : one.incomplete;

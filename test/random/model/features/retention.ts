@@ -25,10 +25,9 @@ export const retention = feature({
       }),
     },
     check() {
-      for (const { floor, retainedFrom, head } of world.stores) {
-        const oldest = world.is(IN_FILES) ? floor : retainedFrom;
-        expectTrue('batches are deleted unasked', oldest <= world.model.keptFrom, { floor, retainedFrom });
-        if (head - oldest > keep) tookEffect();
+      for (const { retainedFrom, head } of world.stores) {
+        expectTrue('batches are deleted unasked', retainedFrom <= world.model.keptFrom, retainedFrom);
+        if (head - retainedFrom > keep) tookEffect();
       }
     },
   }),

@@ -25,8 +25,8 @@ export const runCommands = feature({
           async run(script) {
             const store = world.writer as unknown as RunMethod<typeof commands>;
             const outcome = await store.run('scripted', scripts.push(script) - 1).then(
-              ({ value: result, offset }) => {
-                const isOwn = offset > model.head && world.writer.batch(offset).meta['command'] === 'scripted';
+              async ({ value: result, offset }) => {
+                const isOwn = offset > model.head && (await world.writer.batch(offset)).meta['command'] === 'scripted';
                 return { value: { offset, result, ...(!isOwn && { appended: false as const }) } };
               },
               ({ code, message }: { code: string; message: string }) => ({ code, message }),

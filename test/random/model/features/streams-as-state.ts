@@ -45,18 +45,18 @@ export const streamsAsState = feature({
         },
       }),
     },
-    check() {
+    async check() {
       const { model } = world;
       const expected = model.streamOf(STREAM);
       for (const store of world.stores) {
         const stream = store.stream(STREAM);
-        const found = world.share([...stream.read()], 'copy');
+        const found = world.share(await Array.fromAsync(stream.read()), 'copy');
         expectEvents(found, expected);
-        expectMatch('the floor of a stream of the state', stream.floor, model.last.starts[STREAM] ?? 1);
+        expectMatch('the floor of a stream of the state', await stream.floor, model.last.starts[STREAM] ?? 1);
         // Also where the model allows any text, the copy in the state equals the event in the log.
         for (const [i, { offset, position }] of expected.entries()) {
-          if (offset < store.floor) continue;
-          const { at, id, meta, events } = store.batch(offset);
+          if (offset < world.oldestRetained(store)) continue;
+          const { at, id, meta, events } = await store.batch(offset);
           const { type, data } = (events as readonly Event[]).find(
             (e) => e.stream === STREAM && e.position === position,
           )!;

@@ -19,6 +19,8 @@ export const anyOf = (...choices: readonly unknown[]): Pattern => new AnyOf(choi
 
 /** Compares plain data. A missing field equals an undefined one. */
 export function matches(actual: unknown, expected: unknown): boolean {
+  // A promise has no fields, so it would equal any other.
+  if (actual instanceof Promise || expected instanceof Promise) throw new TypeError('a promise was not awaited');
   if (expected instanceof Pattern) return expected.accepts(actual);
   if (expected instanceof Date) return actual instanceof Date && actual.getTime() === expected.getTime();
   if (!isObject(actual) || !isObject(expected)) return actual === expected;

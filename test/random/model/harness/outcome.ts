@@ -59,9 +59,9 @@ export async function inTime<A>(subject: string, work: Promise<A>): Promise<A> {
 export const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 /** Waits for a condition that no promise announces. */
-export async function until(subject: string, holds: () => boolean): Promise<void> {
+export async function until(subject: string, holds: () => boolean | Promise<boolean>): Promise<void> {
   const start = performance.now();
-  for (let turns = 0; !holds(); turns++) {
+  for (let turns = 0; !(await holds()); turns++) {
     if (performance.now() - start > patience.ms) throw new Mismatch(subject, 'does not happen');
     await (turns < 50 ? nextTurn() : new Promise((resolve) => setTimeout(resolve, 1)));
   }

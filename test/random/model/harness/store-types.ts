@@ -1,6 +1,6 @@
 // The definitions of a program are drawn at run time, so its stores are typed by these loose interfaces. The model
 // implements `Tx`, too: a statement is written once, and runs on both.
-import type { AnyStore, DurableStore, EventStream, Table } from '../../../../src/entries/index.js';
+import type { AnyStore, DurableStore, Table } from '../../../../src/entries/index.js';
 
 export type Row = Readonly<Record<string, unknown>>;
 export type Tables = Record<string, Table<Row, string, Record<string, readonly string[]>>>;
@@ -73,5 +73,9 @@ export interface Store extends Omit<DurableStore<Tables>, Loosened> {
   addIndex(table: string, name: string, definition: object): Promise<unknown>;
   dropIndex(table: string, name: string): unknown;
   addTable(name: string, definition: Table): unknown;
-  stream(name: string): Pick<EventStream<never>, 'head' | 'floor'> & { read(range?: object): Iterable<Event> };
+  stream(name: string): {
+    readonly head: number;
+    readonly floor: number | Promise<number>;
+    read(range?: object): Iterable<Event> | AsyncIterable<Event>;
+  };
 }

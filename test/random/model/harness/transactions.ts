@@ -45,6 +45,8 @@ export interface Prediction extends Pick<Entry, 'id' | 'meta' | 'outcome'> {
 export class Transactions {
   /** Batches as they were when the store appended them, by offset. */
   readonly appended = new Map<number, Batch>();
+  /** Batches that the store appended while it was opened. */
+  readonly #early = new Map<number, Batch>();
   readonly #pending: { readonly ended: Promise<unknown>; verify(): Promise<void> }[] = [];
 
   constructor(readonly world: Context) {}
@@ -53,14 +55,20 @@ export class Transactions {
     return this.#pending.length > 0;
   }
 
-  watch(): void {
-    this.appended.clear();
-    for (const store of this.world.deployment.stores)
+  async watch(): Promise<void> {
+    const { deployment, model, writer } = this.world;
+    const forget = (): void => [this.appended, this.#early].forEach((batches) => batches.clear());
+    forget();
+    for (const store of deployment.stores)
       store.changes({ markers: true, erasures: 'handled' }).subscribe((item) => {
         if (store !== this.world.writer) return;
         if (!('marker' in item)) this.appended.set(item.offset, this.world.share(item));
-        else if (item.marker === 'reset') this.appended.clear();
+        else if (item.marker === 'reset') forget();
       });
+    for (let offset = writer.head; offset > model.head; offset--) {
+      const { value: batch } = await attemptAsync(() => writer.batch(offset));
+      if (batch !== undefined) this.#early.set(offset, batch);
+    }
   }
 
   drawCalls(random: TestRandom, isAsync = false): Call[] {
@@ -142,10 +150,10 @@ export class Transactions {
 
   /** Takes over the batches that the store has appended by itself. */
   adoptUpTo(offset: number): void {
-    const { model, writer } = this.world;
+    const { model } = this.world;
     while (model.head < offset) {
       const next = model.head + 1;
-      const batch = this.appended.get(next) ?? attempt((): Batch => writer.batch(next)).value;
+      const batch = this.appended.get(next) ?? this.#early.get(next);
       if (batch !== undefined && this.world.parts.some((part) => part.adopt?.(batch))) continue;
       const draft = model.begin(batch?.at ?? this.world.time);
       const { state } = batch !== undefined && this.ofTables(batch.changes).length > 0 ? draft : model.last;

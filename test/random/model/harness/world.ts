@@ -3,8 +3,8 @@ import * as t from 'io-ts';
 import { table } from '../../../../src/entries/index.js';
 import { OwnedFolder } from '../../../support/folders/temporary-folders.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
-import { kinds, ON_A_LOG, type Deployment, type KindName, type Site } from './kinds.js';
-import { expectMatch, expectTrue } from './match.js';
+import { kinds, ON_A_LOG, SHARED, type Deployment, type KindName, type Site } from './kinds.js';
+import { expectMatch, expectTrue, isObject } from './match.js';
 import { Model } from './model.js';
 import { attempt, until } from './outcome.js';
 import type { Part, Shared, TablePlan } from './part.js';
@@ -82,12 +82,29 @@ export class World implements Site {
 
   /** The oldest batch that a store must still have. */
   oldestCertain(store = this.writer): number {
-    return Math.max(this.model.keptFrom, store.floor);
+    return Math.max(this.model.keptFrom, store.retainedFrom);
   }
 
-  /** The oldest batch that asynchronous reads must find. A shared log deletes in the background, unnoticed at first. */
+  /** The oldest batch that reads must find. A shared log deletes in the background, unnoticed at first. */
   oldestRetained(store: Store): number {
-    return Math.min(store.floor, Math.max(store.retainedFrom, this.model.keptFrom));
+    const { retainedFrom } = store;
+    if (!this.is(SHARED) || retainedFrom >= this.model.keptFrom) return retainedFrom;
+    return Math.min(this.model.keptFrom, this.oldestInMemory(store));
+  }
+
+  oldestInMemory(store = this.writer): number {
+    return store.head - store.stats().log.batches + 1;
+  }
+
+  /** Makes a read of the past, which must be asynchronous exactly on a store with a log, or with a signal. */
+  readPast<A>(read: () => A, hasSignal = false): A {
+    const isAsync = hasSignal || this.is(ON_A_LOG);
+    const outcome = isAsync ? attempt(read) : { value: read() };
+    expectTrue('an asynchronous read throws', !('message' in outcome), outcome);
+    const { value } = outcome;
+    const isDeferred = value instanceof Promise || (isObject(value) && Symbol.asyncIterator in value);
+    expectMatch('whether a read is asynchronous', isDeferred, isAsync);
+    return value;
   }
 
   now(): number {
@@ -155,7 +172,7 @@ export class World implements Site {
     this.isAltered = false;
     this.share(this.#passed.splice(0), 'argument');
     await this.catchUp();
-    this.transactions.watch();
+    await this.transactions.watch();
     for (const part of this.parts) await part.onOpened?.();
   }
 
@@ -230,9 +247,7 @@ export class World implements Site {
   /** Compares a table of a projection, which a past state may lack after an erasure or a change of definitions. */
   unlessStale(offset: number, compare: () => void): void {
     const outcome = attempt(compare);
-    // To recompute a state, a store may need batches that it cannot read synchronously.
-    const isRefused = outcome.code === 'ProjectionStale' || outcome.reason === 'AsyncReadNeeded';
-    const mayBeStale = isRefused && offset < this.derivedFrom;
+    const mayBeStale = outcome.code === 'ProjectionStale' && offset < this.derivedFrom;
     expectTrue('a projection cannot be read', outcome.code === undefined || mayBeStale, outcome);
   }
 

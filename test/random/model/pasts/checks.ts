@@ -3,7 +3,14 @@ import { isDeepStrictEqual as isEqual } from 'node:util';
 import { lastValueFrom, toArray } from 'rxjs';
 import { expect } from 'vitest';
 
-import { MemoirError, readAt, timeline, type AnyStore, type Projection } from '../../../../src/entries/index.js';
+import {
+  MemoirError,
+  readAt,
+  timeline,
+  type AnyStore,
+  type Projection,
+  type RowChange,
+} from '../../../../src/entries/index.js';
 import type { TestRandom } from '../../../support/random/test-random.js';
 import type { Row, Tables } from '../harness/store-types.js';
 import type { Reach } from './cases.js';
@@ -67,7 +74,7 @@ export class PastCheck {
   async #read(table: string, offset: number, usesViews: boolean): Promise<readonly Row[]> {
     const { store } = this.#parts;
     if (!usesViews) return readAt(store, offset, (db) => rowsOf(db, table));
-    using view = await store.asOfAsync(offset);
+    using view = await store.asOf(offset);
     return rowsOf(view, table);
   }
 
@@ -132,7 +139,7 @@ export class PastCheck {
   }
 
   async #checkHistory(table: string, key: string): Promise<void> {
-    const found = await this.#parts.store.historyAsync(table, key, { from: 1 });
+    const found = await this.#parts.store.history(table, key, { from: 1 });
     const expected = this.#offsets
       .slice(1)
       .map((offset) => ({ offset, ...this.#change(table, key, offset - 1, offset) }));
@@ -144,9 +151,9 @@ export class PastCheck {
   async #checkRecordedHistory(table: string, key: string): Promise<void> {
     const { store, model, release } = this.#parts;
     // A range that has a stale or an incomplete state is refused, so this reads the longest that has none.
-    let changes: Awaited<ReturnType<typeof store.historyAsync>> | undefined;
+    let changes: readonly RowChange<Row>[] | undefined;
     for (let from = 1; changes === undefined; from++)
-      changes = await store.historyAsync(table, key, { from }).catch((error: MemoirError) => {
+      changes = await Promise.resolve(store.history(table, key, { from })).catch((error: MemoirError) => {
         expect(error.code).toBe('ProjectionStale');
         return undefined;
       });
@@ -161,7 +168,7 @@ export class PastCheck {
     const { store, random } = this.#parts;
     const from = random.pick(this.#offsets);
     const to = random.pick(this.#offsets);
-    const diff = await store.diffAsync(from, to);
+    const diff = await store.diff(from, to);
     for (const table of this.#deployed) {
       const found = diff.filter((one) => one.table === table).map(({ before, after }) => ({ before, after }));
       const expected = keysIn(this.#oracle, table).map((key) => this.#change(table, key, from, to));

@@ -23,7 +23,7 @@ function visible(changes: readonly Change[]) {
 function stateAt({ model }: World, { store, bound }: Process, offset?: number): Read {
   const tables = tablesOf(bound);
   const actual = async () => {
-    using view = offset === undefined ? store.asOf(store.head) : await store.asOfAsync(offset);
+    using view = await store.asOf(offset ?? store.head);
     return tables.map(({ definition: { name } }) => ({ [name]: Array.from(view[name]!.scan()) }));
   };
   const expected = () => tables.map((table) => ({ [table.definition.name]: model.rows(table, offset) }));
@@ -50,8 +50,8 @@ function partRead(world: World, process: Process, dice: Dice): Read {
 
 function streamOf({ model }: World, { store, bound }: Process, name: string): Read {
   const actual = async () => {
-    const stream = await store.streamAsync(name);
-    const events = Array.from(stream.read(), ({ type, data, position }: Data) => ({ type, data, position }));
+    const stream = store.stream(name);
+    const events = await Array.fromAsync(stream.read(), ({ type, data, position }) => ({ type, data, position }));
     return { head: stream.head, events };
   };
   return ['a stream', actual, () => ({ head: model.stream(name).length, events: model.events(bound, name) })];
@@ -91,7 +91,7 @@ function batchesFrom(world: World, process: Process, from: number): Read {
 
 function historyOf(world: World, process: Process, table: string, key: string): Read {
   const actual = async () => {
-    const entries = await process.store.historyAsync(table, key);
+    const entries = await process.store.history(table, key);
     return visible(entries.filter(({ meta }) => !meta['erases']).map((entry) => ({ ...entry, table, key })));
   };
   const expected = () => {

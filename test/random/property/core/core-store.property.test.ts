@@ -42,7 +42,7 @@ function observe(store: CoreStore<typeof tables>, steps: readonly Step[]): unkno
       return [...view.tasks.scan('byRank')];
     });
     attempt(() => store.diff(past, store.head));
-    attempt(() => store.history('tasks', back, { from: store.floor }));
+    attempt(() => store.history('tasks', back, { from: store.retainedFrom }));
   }
   return seen;
 }

@@ -134,16 +134,20 @@ class Run {
   async #check(): Promise<void> {
     const { fsm } = this.#machine;
     const { store } = fsm;
-    expect([store.lineage, store.head, store.floor]).toEqual(['cluster', this.#model.store.head, this.#deletedBefore]);
+    expect([store.lineage, store.head, store.retainedFrom]).toEqual([
+      'cluster',
+      this.#model.store.head,
+      this.#deletedBefore,
+    ]);
     expect([fsm.appliedIndex, fsm.stateHash()]).toEqual([this.#model.appliedIndex, this.#model.stateHash()]);
     for (let left = 3; left > 0; left--) {
-      const offset = this.#random.between(store.floor - 1, store.head + 1);
+      const offset = this.#random.between(store.retainedFrom - 1, store.head + 1);
       const { index, release, orders, totals } = this.#states[offset]!;
-      if (offset >= store.floor) expect([fsm.indexOf(offset), fsm.offsetOf(index)]).toEqual([index, offset]);
+      if (offset >= store.retainedFrom) expect([fsm.indexOf(offset), fsm.offsetOf(index)]).toEqual([index, offset]);
       const read = async (name: string) =>
-        left === 1 ? rowsAt(name) : await readAt(store, offset, (view) => rowsIn(view, name));
-      const rowsAt = (name: string) => {
-        using view = store.asOf(offset);
+        left === 1 ? await rowsAt(name) : await readAt(store, offset, (view) => rowsIn(view, name));
+      const rowsAt = async (name: string) => {
+        using view = await store.asOf(offset);
         return rowsIn(view, name);
       };
       const factor = this.#release === 2 && release < 2 ? FACTOR : 1;

@@ -76,7 +76,7 @@ it('a node with little history agrees with a model, and halts only for streams t
         seen.halts++;
         await restoredFrom(full, small);
       } else expect(outcome).toEqual(answer);
-      if (isState && small.store.floor > 1) seen.afterRestore++;
+      if (isState && small.store.retainedFrom > 1) seen.afterRestore++;
       expect(small.stateHash()).toBe(full.stateHash());
     }
     full.store.check();

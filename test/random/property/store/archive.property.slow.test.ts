@@ -186,39 +186,37 @@ async function taken<A>(
   return found;
 }
 
-/** Questions about the past. Each is asked with a suffix for the names of methods: none, or `Async`. */
-function questions(stores: Stores): Record<string, (store: Store, form: '' | 'Async') => Promise<unknown>> {
+/** Questions about the past. */
+async function questions(stores: Stores): Promise<Record<string, (store: Store) => Promise<unknown>>> {
   const { random, model } = stores;
   const [a, b] = [1 + random.below(model.head), 1 + random.below(model.head)];
   const [id, person, cents] = [stores.pick(ACCOUNTS), stores.pick(PEOPLE), random.below(100_000)];
-  const date = new Date(model.batch(a).at - random.below(2));
+  const date = new Date((await model.batch(a)).at - random.below(2));
   const position = () => random.below(model.stream(id).head + 2);
   const range = { from: position(), to: position(), reverse: random.bool(0.5), limit: 1 + random.below(400) };
   const step = ({ batch, view }: Step<Tables, typeof events>) => [plain(batch), rowsOf(view)];
   const isRich = (db: View<Tables>) => (db.accounts.get(id)?.cents ?? 0) > cents;
   return {
-    asOf: async (store, form) => rowsOf(await store[`asOf${form}`](a - 1)),
-    asOfDate: async (store, form) => rowsOf(await store[`asOf${form}`](date)),
-    batch: (store) => Promise.resolve(plain(store.batch(b))),
-    history: async (store, form) => (await store[`history${form}`]('accounts', id)).map(change),
-    historyRange: async (store, form) =>
-      (await store[`history${form}`]('people', person, { from: a, to: b })).map(change),
-    diff: async (store, form) => await store[`diff${form}`](a, b),
-    steps: (store, form) => taken(store[`steps${form}`]({ from: a, to: b }), 30, step),
-    firstWhere: async (store, form) => (await store[`firstWhere${form}`](isRich, { from: a }))?.offset,
+    asOf: async (store) => rowsOf(await store.asOf(a - 1)),
+    asOfDate: async (store) => rowsOf(await store.asOf(date)),
+    batch: async (store) => plain(await store.batch(b)),
+    history: async (store) => (await store.history('accounts', id)).map(change),
+    historyRange: async (store) => (await store.history('people', person, { from: a, to: b })).map(change),
+    diff: async (store) => await store.diff(a, b),
+    steps: (store) => taken(store.steps({ from: a, to: b }), 30, step),
+    firstWhere: async (store) => (await store.firstWhere(isRich, { from: a }))?.offset,
     follow: (store) => taken(store.follow({ from: a, erasures: 'handled' }), model.head + 1 - a, plain),
-    stream: async (store, form) => {
-      const stream = await store[`stream${form}`](id);
-      return [stream.floor, stream.head, [...stream.read(range)]];
+    stream: async (store) => {
+      const stream = store.stream(id);
+      return [await stream.floor, stream.head, await Array.fromAsync(stream.read(range))];
     },
   };
 }
 
 async function compare(stores: Stores, store: Store, except?: string): Promise<void> {
-  expect([store.floor, store.retainedFrom, store.head]).toEqual([1, 1, stores.model.head]);
-  for (const [name, ask] of Object.entries(questions(stores)))
-    if (name !== except)
-      expect(await ask(store, stores.pick(['', 'Async'] as const)), name).toEqual(await ask(stores.model, ''));
+  expect([store.retainedFrom, store.head]).toEqual([1, stores.model.head]);
+  for (const [name, ask] of Object.entries(await questions(stores)))
+    if (name !== except) expect(await ask(store), name).toEqual(await ask(stores.model));
 }
 
 describe('a store in files with a window of ten batches', () => {

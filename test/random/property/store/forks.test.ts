@@ -15,7 +15,8 @@ it('a fork equals a store that was given the same transactions from the start', 
     fc.property(payments, payments, payments, fc.boolean(), async (shared, ofParent, ofFork, isConverted) => {
       using parent = createStore(options);
       using expected = createStore(options);
-      const run = (store: typeof parent, list: typeof shared): void => {
+      type Either = typeof parent | Awaited<ReturnType<typeof parent.fork>>;
+      const run = (store: Either, list: typeof shared): void => {
         for (const { account, cents, id } of list) store.transact(pay(account, cents), { id });
       };
       run(parent, shared);
@@ -26,17 +27,20 @@ it('a fork equals a store that was given the same transactions from the start', 
       run(fork, ofFork);
       run(expected, [...shared, ...ofFork]);
 
-      const contentOf = (store: typeof parent) => ({
+      const contentOf = async (store: Either) => ({
         hash: store.stateHash(),
-        steps: Array.from(store.steps(), ({ batch, view }) => [
+        steps: await Array.fromAsync(store.steps(), ({ batch, view }) => [
           batch,
           [...view.accounts.scan()],
           [...view.sums.scan()],
         ]),
-        history: store.history('accounts', 'a'),
-        stream: [...store.stream('a').read(), ...store.stream('b').read({ reverse: true })],
+        stream: [
+          await Array.fromAsync(store.stream('a').read()),
+          await Array.fromAsync(store.stream('b').read({ reverse: true })),
+        ],
       });
-      expect(contentOf(fork)).toEqual(contentOf(expected));
+      expect(await contentOf(fork)).toEqual(await contentOf(expected));
+      expect(await fork.history('accounts', 'a')).toEqual(expected.history('accounts', 'a'));
       expect(parent.stateHash()).toBe(hash);
       fork.check();
     }),

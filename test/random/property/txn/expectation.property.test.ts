@@ -159,7 +159,7 @@ async function checkBudgets(check: Check, numRuns: number, expectation: 'query' 
       for (const name of ['x', 'y']) {
         const total = sum(store.now().items.scan('byGroup', { prefix: [name] }));
         expect(total).toBeLessThanOrEqual(10);
-        expect(sum(Array.from(store.stream(name).read(), ({ data }) => data))).toBe(total);
+        expect(sum(await Array.fromAsync(store.stream(name).read(), ({ data }) => data))).toBe(total);
       }
       store.check();
       await store.close();

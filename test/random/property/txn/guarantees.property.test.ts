@@ -72,9 +72,9 @@ function run(transactions: readonly Transaction[], keep: number): Omit<History, 
   }
   const states = [new Map() as Rows];
   for (const batch of batches) states.push(folded(states.at(-1)!, batch));
-  for (let offset = Math.max(0, store.floor - 1); offset <= store.head; offset++)
+  for (let offset = Math.max(0, store.retainedFrom - 1); offset <= store.head; offset++)
     states[offset] = stateOf(store.asOf(offset));
-  for (let from = store.floor; from <= store.head + 1; from++) {
+  for (let from = store.retainedFrom; from <= store.head + 1; from++) {
     const suffix: SeenBatch[] = [];
     store.changes({ from }).subscribe((batch) => suffix.push(batch));
     resumed.set(from, suffix);
@@ -83,7 +83,7 @@ function run(transactions: readonly Transaction[], keep: number): Omit<History, 
   const uniqueKeys = states.map((state) =>
     [...state].filter(([at]) => at.startsWith('["users"')).map(([, row]) => (row as { email: string }).email),
   );
-  return { batches, told, states, resumed, uniqueKeys, keep, floor: store.floor };
+  return { batches, told, states, resumed, uniqueKeys, keep, floor: store.retainedFrom };
 }
 
 const transactions = fc.array(transaction, { maxLength: 20 });

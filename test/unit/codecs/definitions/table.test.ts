@@ -355,7 +355,7 @@ describe('a table definition', () => {
     store.transact((tx) => tx.items.insert({ id: 'a', n: 1 }));
     expect(errorOf(() => store.now().items.scan('byN', { prefix: [1, 'a'] as never })).code).toBe('RangeInvalid');
     expect(errorOf(() => store.now().items.scan('byNObject', { prefix: [1, 'a'] as never })).code).toBe('RangeInvalid');
-    expect(store.floor).toBe(1);
+    expect(store.retainedFrom).toBe(1);
   });
 
   it('takes the length of computed keys from committed rows only', () => {

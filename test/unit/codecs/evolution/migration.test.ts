@@ -47,7 +47,7 @@ async function read<const S extends Tables>(tables: S, name: keyof S & string, m
   const again = createStore({ ...options, snapshot: await readSnapshot(snapshot) });
   const rows = (db: unknown): unknown => [...(db as Record<string, { scan(): Iterable<unknown> }>)[name]!.scan()];
   expect(again.read(rows)).toStrictEqual(store.read(rows));
-  const changes = [1, 2, 3].map((offset) => store.batch(offset).changes);
+  const changes = await Array.fromAsync([1, 2, 3], async (offset) => (await store.batch(offset)).changes);
   store.check();
   await store.close();
   return { rows: store.read(rows), changes };
@@ -112,7 +112,9 @@ describe('rows written by older definitions', () => {
       { name: 'three', was: 'b' },
       { name: 'two', was: 'a' },
     ]);
-    expect(again.batch(2).changes.map(({ kind, key, before, after }) => [kind, key, before?.was, after?.was])).toEqual([
+    expect(
+      (await again.batch(2)).changes.map(({ kind, key, before, after }) => [kind, key, before?.was, after?.was]),
+    ).toEqual([
       ['delete', 'one', 'a', undefined],
       ['update', 'two', 'b', 'a'],
       ['insert', 'three', undefined, 'b'],

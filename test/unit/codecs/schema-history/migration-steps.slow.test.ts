@@ -89,7 +89,7 @@ describe.each([
     await run({ ...users({ tel: text, cents: z.int() }), migrate: toCents, drop: ['users.euros'] });
     const fields = { sum: { aliases: ['cents'] }, level: { default: 1 } };
     const later = { ...users({ sum: z.int(), level: z.int() }, { fields }), migrate: toCents, drop: ['users.tel'] };
-    const seen = await run(later, (store) => [rowsOf('users')(store), store.batch(1).changes[0]!.after]);
+    const seen = await run(later, async (store) => [rowsOf('users')(store), (await store.batch(1)).changes[0]!.after]);
     expect(seen).toEqual([[{ id: 'a', sum: 200, level: 1 }], { id: 'a', sum: 200, level: 1 }]);
   });
 

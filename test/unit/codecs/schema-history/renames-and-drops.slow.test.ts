@@ -38,7 +38,10 @@ describe.each([
       await run(tasks({ aliases: ['jobs'], fields: { no: aliases('n') } }));
       await run(jobs, put('jobs', { id: 'b', n: 2 }));
       expect(
-        await run(tasks(), (store) => [rowsOf('tasks')(store).length, store.history('tasks', 1 as never).length]),
+        await run(tasks(), async (store) => [
+          rowsOf('tasks')(store).length,
+          (await store.history('tasks', 1 as never)).length,
+        ]),
       ).toEqual([2, 1]);
     });
 
@@ -203,10 +206,10 @@ describe.each([
         tables: { mirror: rowsWith() },
         on: { changes: { notes: (tx, { key }) => void tx.mirror.put({ id: key }) } },
       });
-      const seen = await run({ tables: { other, notes }, projections: [mirror] }, (store) => [
+      const seen = await run({ tables: { other, notes }, projections: [mirror] }, async (store) => [
         rowsOf('notes')(store),
         rowsOf('mirror')(store),
-        store.batch(1).changes,
+        (await store.batch(1)).changes,
       ]);
       expect(seen).toEqual([[], [], []]);
     });
@@ -237,7 +240,10 @@ describe.each([
       await run({ streamsAsState, events: { Kept }, drop: ['Paid'] });
       const third = { streamsAsState, events: { Kept, Paid: z.object({ sum: z.int() }) } };
       await run(third, emit('Paid', { sum: 1 }));
-      expect(await run(third, (store) => [dataIn('s')(store), store.stream('s').head])).toEqual([[{ sum: 1 }], 2]);
+      expect(await run(third, async (store) => [await dataIn('s')(store), store.stream('s').head])).toEqual([
+        [{ sum: 1 }],
+        2,
+      ]);
     });
 
     it('waits for the upgrades of its release', async () => {

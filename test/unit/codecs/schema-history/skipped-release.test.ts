@@ -103,7 +103,10 @@ describe.each(SPELLINGS)('a step that is written %s', (_, spell) => {
     });
     const next = { ...renamed, migrate: { plans: migrate }, events: { Priced } };
     const expected = [{ id: 'p', cost }];
-    expect(await run(next, (store) => [rowsOf('plans')(store), dataIn('s')(store)])).toEqual([expected, expected]);
+    expect(await run(next, async (store) => [rowsOf('plans')(store), await dataIn('s')(store)])).toEqual([
+      expected,
+      expected,
+    ]);
   });
 
   it('gets one field under its old name, and another under a name between two renames', async () => {

@@ -47,9 +47,9 @@ it('runs a schema for each write, and never in replay, restore or on a replica',
   await using store = await openStore({ ...options, log: medium.plan() });
   const copy = createStore({ ...options, snapshot: await readSnapshot(await store.snapshot().toBytes()) });
   const replica = openReplica({ ...options, lineage: store.lineage });
-  for (const offset of [1, 2]) replica.apply(store.batch(offset));
+  for (const offset of [1, 2]) replica.apply(await store.batch(offset));
   for (const one of [store, copy, replica.store]) {
-    expect([one.now().items.size, [...one.stream('s').read()].length]).toEqual([2, 1]);
+    expect([one.now().items.size, (await Array.fromAsync(one.stream('s').read())).length]).toEqual([2, 1]);
     one.check();
   }
   expect(runs).toBe(6);
@@ -77,7 +77,7 @@ describe('an event', () => {
     await first.effects.idle();
     await first.close();
     await using store = await open();
-    expect(Array.from(store.stream('s').read(), ({ data }) => data)).toEqual([paid, paid]);
+    expect(await Array.fromAsync(store.stream('s').read(), ({ data }) => data)).toEqual([paid, paid]);
     expect(sent).toEqual([paid]);
   });
 

@@ -136,7 +136,10 @@ describe.each([json, avro])('a custom codec with a shape, in $name', (codec) => 
     });
     async function read(field: t.Mixed, release?: Release) {
       await using store = await openStore(optionsFor(field, release));
-      return [store.now().users.get('u1')?.v, ...Array.from(store.stream('u1').read(), ({ data }) => data.v)];
+      return [
+        store.now().users.get('u1')?.v,
+        ...(await Array.fromAsync(store.stream('u1').read(), ({ data }) => data.v)),
+      ];
     }
     return { optionsFor, read };
   }

@@ -34,13 +34,13 @@ describe('history pinned by a view', () => {
 
   it('is removed together with its batches after the view is closed', () => {
     const { store, view } = storeWithPinnedHistory(5_000);
-    const { floor } = store;
+    const { retainedFrom: floor } = store;
     expect(floor).toBe(5_001 - 10 + 1);
     view.close();
     store.transact((tx) => tx.items.put({ id: 'a', n: -1 }));
     store.transact((tx) => tx.items.put({ id: 'a', n: -2 }));
-    expect(store.floor).toBe(5_003 - 10 + 1);
-    expect(store.asOf(store.floor - 1).items.get('a')?.n).toBe(5_003 - 10 - 1);
+    expect(store.retainedFrom).toBe(5_003 - 10 + 1);
+    expect(store.asOf(store.retainedFrom - 1).items.get('a')?.n).toBe(5_003 - 10 - 1);
     store.check();
   });
 
@@ -57,9 +57,9 @@ describe('history pinned by a view', () => {
     const follower = store.follow({ from: 1, hold: true })[Symbol.asyncIterator]();
     for (let n = 1; n <= 20_000; n++) store.transact((tx) => tx.items.put({ id: 'a', n }));
     await follower.next();
-    expect(store.floor).toBeLessThan(3);
+    expect(store.retainedFrom).toBeLessThan(3);
     await follower.return?.();
-    await expect.poll(() => [store.floor, store.stats().tables.items.past]).toEqual([19_991, 10]);
+    await expect.poll(() => [store.retainedFrom, store.stats().tables.items.past]).toEqual([19_991, 10]);
     store.check();
   });
 

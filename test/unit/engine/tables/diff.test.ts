@@ -20,7 +20,9 @@ describe('store.diff', () => {
     put('a', 1);
     store.transact((tx) => tx.routes.insert({ host: 'h', path: '/' }));
     expect(store.diff(0, 2, { tables: ['routes'] })).toMatchObject([{ table: 'routes' }]);
-    expect(await store.diffAsync(2, 0, { tables: ['items'] })).toMatchObject([{ table: 'items', kind: 'delete' }]);
+    expect(await store.diff(2, 0, { tables: ['items'], signal: new AbortController().signal })).toMatchObject([
+      { table: 'items', kind: 'delete' },
+    ]);
     for (const names of [['item'], 'items'])
       expect(errorOf(() => store.diff(0, 2, { tables: names as never })).code).toBe('OptionInvalid');
   });

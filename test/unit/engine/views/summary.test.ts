@@ -107,7 +107,7 @@ describe.each(['development', 'production'] as const)('console.log in %s', (mode
 
   it('shows a store, also in a transaction and after it is closed', () => {
     const store = open();
-    const fields = 'head: 1, floor: 1, sizes: { tasks: 7, days: 1 }';
+    const fields = 'head: 1, retainedFrom: 1, sizes: { tasks: 7, days: 1 }';
     store.with((tx) => {
       tx.tasks.delete(1);
       expect(shown(store)).toBe(`Store { ${fields} }`);
@@ -125,7 +125,7 @@ describe.each(['development', 'production'] as const)('console.log in %s', (mode
 });
 
 describe('console.log of other stores', () => {
-  const EMPTY = 'Store { head: 0, floor: 1, sizes: { tasks: 0 } }';
+  const EMPTY = 'Store { head: 0, retainedFrom: 1, sizes: { tasks: 0 } }';
 
   it('shows a replica and a state machine', () => {
     expect(shown(openReplica({ tables: { tasks } }))).toBe(`Replica { store: ${EMPTY} }`);
@@ -138,14 +138,14 @@ describe('console.log of other stores', () => {
     const committed = store.transact((tx) => tx.tasks.insert({ id: 1 }));
     expect(shown(store)).toBe(EMPTY);
     await committed;
-    expect(shown(store)).toBe('Store { head: 1, floor: 1, sizes: { tasks: 1 } }');
+    expect(shown(store)).toBe('Store { head: 1, retainedFrom: 1, sizes: { tasks: 1 } }');
   });
 
   it('shows a projection that follows a store', async () => {
     const store = createStore({ tables: { tasks } });
     store.transact((tx) => tx.tasks.insert({ id: 1 }));
     const sums = await store.project(groupBy({ name: 'sums', of: { tasks }, by: 'id', measures: { n: count() } }));
-    expect(shown(sums)).toMatch(/^Store { head: 1, floor: \d, sizes: { .*sums: 1/);
+    expect(shown(sums)).toMatch(/^Store { head: 1, retainedFrom: \d, sizes: { .*sums: 1/);
     sums.close();
   });
 });

@@ -130,7 +130,7 @@ describe('store.asOf', () => {
       time.now = n * 100;
       put('a', n);
     }
-    expect(store.floor).toBe(4);
+    expect(store.retainedFrom).toBe(4);
     for (const ms of [-1, 100, 299])
       expect(errorOf(() => store.asOf(new Date(ms)))).toMatchObject({ code: 'OffsetCompacted', floor: 4 });
     expect([300, 399, 400, 999].map((ms) => store.asOf(new Date(ms)).offset)).toEqual([3, 3, 4, 5]);

@@ -251,7 +251,7 @@ describe('the history that a transaction keeps', () => {
     await expect(done).rejects.toMatchObject({ code: 'HistoryFull', holder: 'slow', offset: 1, limit: 1000 });
     expect(store.holders()).toEqual([]);
     put(store, 'a');
-    expect(store.floor).toBe(store.head - 1);
+    expect(store.retainedFrom).toBe(store.head - 1);
   });
 
   it('stays available for the body and the conflict check, although the store keeps less', async () => {
@@ -265,7 +265,7 @@ describe('the history that a transaction keeps', () => {
       return tx.items.get('a')?.n;
     });
     expect([runs, result]).toEqual([2, 2999]);
-    expect(store.floor).toBeGreaterThan(store.head - 10);
+    expect(store.retainedFrom).toBeGreaterThan(store.head - 10);
   });
 });
 

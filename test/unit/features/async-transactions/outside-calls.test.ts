@@ -23,23 +23,23 @@ const WRITES: Record<string, (created: Created) => unknown> = {
   fireTimers: ({ store }) => store.fireTimers(),
 };
 
+const { signal } = new AbortController();
 const READS: Record<string, (created: Created) => unknown> = {
   now: ({ store }) => store.now(),
   read: ({ store }) => store.read(() => 1),
   stream: ({ store }) => store.stream('room'),
-  streamAsync: ({ store }) => store.streamAsync('room'),
   history: ({ store }) => store.history('rooms', 'blue'),
-  historyAsync: ({ store }) => store.historyAsync('rooms', 'blue', { to: store.head }),
+  'history with a signal': ({ store }) => store.history('rooms', 'blue', { to: store.head, signal }),
   asOf: ({ store }) => store.asOf(store.head),
-  asOfAsync: ({ store }) => store.asOfAsync(new Date()),
+  'asOf with a signal': ({ store }) => store.asOf(new Date(), { signal }),
   readAt: ({ store }) => readAt(store, { lineage: store.lineage, offset: store.head }, () => 1),
   timeline: ({ store }) => timeline(store, () => 1, { to: store.head }),
   diff: ({ store }) => store.diff(0, store.head),
-  diffAsync: ({ store }) => store.diffAsync(store.head, 0),
+  'diff with a signal': ({ store }) => store.diff(store.head, 0, { signal }),
   steps: ({ store }) => store.steps(),
-  stepsAsync: ({ store }) => store.stepsAsync(),
+  'steps with a signal': ({ store }) => store.steps({ signal }),
   firstWhere: ({ store }) => store.firstWhere(() => false),
-  firstWhereAsync: ({ store }) => store.firstWhereAsync(() => false),
+  'firstWhere with a signal': ({ store }) => store.firstWhere(() => false, { signal }),
   stateHash: ({ store }) => store.stateHash(),
   batch: ({ store }) => store.batch(store.head),
   batchOf: ({ store }) => store.batchOf('id'),
@@ -65,7 +65,8 @@ describe.runIf('process' in globalThis)('a call through the store in the body of
     }
   });
 
-  it.each(Object.entries(READS))('refuses %s, also after an await, in both modes', async (path, read) => {
+  it.each(Object.entries(READS))('refuses %s, also after an await, in both modes', async (name, read) => {
+    const [path] = name.split(' ');
     for (const mode of ['development', 'production'] as const) {
       const created = create(mode);
       created.put('blue');

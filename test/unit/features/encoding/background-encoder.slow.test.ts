@@ -85,7 +85,7 @@ describe('encoded batches', () => {
     expect(store.batchOf('request 10000')).toBeUndefined();
     for (const offset of [10_002, 10_240, 12_000, 15_898, 16_000]) {
       const again = store.transact(() => expect.unreachable(), { id: `request ${offset}` });
-      const changes = offset >= store.floor ? [{ after: { n: offset } }] : [];
+      const changes = offset >= store.retainedFrom ? [{ after: { n: offset } }] : [];
       expect(again).toMatchObject({ offset, repeated: true, changes });
     }
     const bytes = await snapshot.toBytes();

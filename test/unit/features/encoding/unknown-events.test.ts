@@ -38,8 +38,10 @@ describe('an event that the program does not define', () => {
     const again = await openNewer(options);
     expect(again.stream('a').head).toBe(2);
     await again.transact((tx) => tx.emit('Done', { by: 'eve' }, { stream: 'a' }));
-    const names = [...again.stream('a').read({ from: again.floor > 1 ? 3 : 1 })].map(({ data }) => data.by);
-    expect(names).toEqual(again.floor > 1 ? ['eve'] : ['ada', 'bob', 'eve']);
+    const names = (await Array.fromAsync(again.stream('a').read({ from: again.retainedFrom > 1 ? 3 : 1 }))).map(
+      ({ data }) => data.by,
+    );
+    expect(names).toEqual(again.retainedFrom > 1 ? ['eve'] : ['ada', 'bob', 'eve']);
     again.check();
     await again.close();
   });

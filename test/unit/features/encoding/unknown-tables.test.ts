@@ -71,7 +71,7 @@ describe('a table that the program does not define', () => {
     expect('notes' in store.now()).toBe(false);
     const seen: unknown[] = [];
     store
-      .changes({ from: store.floor })
+      .changes({ from: store.retainedFrom })
       .subscribe(({ changes }) => seen.push(...changes.map((change) => change.table)));
     await store.transact((tx) => tx.tasks.delete('t1'));
     expect(new Set(seen)).toEqual(new Set(['tasks']));

@@ -37,7 +37,7 @@ describe.each([
     const last = users({ n: z.int(), born: z.date().optional(), phone: text });
     await run(last, erase({ fields: { phone: 'none', born: undefined } }));
     expect(bytes()).not.toContain('SECRET');
-    const versions = await run(last, (store) => store.history('users', 'u1').map((one) => one.after));
+    const versions = await run(last, async (store) => (await store.history('users', 'u1')).map((one) => one.after));
     expect(versions.slice(0, 2)).toEqual([1, 2].map((n) => ({ id: 'u1', n, phone: 'none' })));
   });
 

@@ -143,6 +143,6 @@ describe('an erasure after a fold has changed', () => {
     await Promise.all([replica.store.waitFor(offset), follower.waitFor(offset)]);
     expect(logged(replica.store)).toEqual(logged(store));
     expect(() => replica.store.asOf(4).balances).toThrow('incomplete');
-    expect(follower.asOf(offset - 1).balances.get('sam')?.cents).toBe(7);
+    expect((await follower.asOf(offset - 1)).balances.get('sam')?.cents).toBe(7);
   });
 });

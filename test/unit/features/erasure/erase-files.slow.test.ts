@@ -89,15 +89,15 @@ describe.each([avro, json])('a log in files with rows as $name', (codec) => {
     for (const address of addressesOf(3)) expect(filesWith(address)).toEqual([]);
     for (const address of addressesOf(4)) expect(filesWith(address)).not.toEqual([]);
     const { offset } = await store.transact((tx) => tx.people.update('p3', { age: 99 }));
-    const expected = Array.from({ length: offset }, (_, i) => store.batch(i + 1));
+    const expected = await Array.fromAsync({ length: offset }, (_, i) => store.batch(i + 1));
     store.check();
     await store.close();
 
     expect(await logOf({ codec }).verify()).toMatchObject({ isWhole: true, isClean: true, head: offset });
     await using again = await open({ codec });
-    expect(expected.map((batch) => again.batch(batch.offset))).toEqual(expected);
+    expect(await Array.fromAsync(expected, (batch) => again.batch(batch.offset))).toEqual(expected);
     expect(again.now().people.get('p3')).toEqual({ id: 'p3', email: 'nobody@example.org', age: 99 });
-    expect(again.asOf(4).people.get('p3')).toEqual({ id: 'p3', email: 'nobody@example.org', age: 3 });
+    expect((await again.asOf(4)).people.get('p3')).toEqual({ id: 'p3', email: 'nobody@example.org', age: 3 });
     again.check();
   });
 
@@ -111,7 +111,7 @@ describe.each([avro, json])('a log in files with rows as $name', (codec) => {
     expect(await logOf({ codec }).verify()).toMatchObject({ isWhole: true, head: 42 });
     await using again = await open({ codec });
     expect(again.now().people.size).toBe(8);
-    expect(again.batch(6)).toMatchObject({
+    expect(await again.batch(6)).toMatchObject({
       changes: [],
       id: expect.stringMatching(/^erased:/),
       meta: { actor: 'erased' },
@@ -174,8 +174,8 @@ describe('a reader that follows the log', () => {
     await eventually(() => expect(reader.head).toBe(43));
     expect(seen).toEqual(Array.from({ length: 43 }, (_, i) => i + 1));
     expect(sizes).toEqual([10, 9]);
-    for (let offset = 1; offset <= 43; offset++) expect(reader.batch(offset)).toEqual(store.batch(offset));
-    expect([...reader.asOf(20).people.scan()]).toEqual([...store.asOf(20).people.scan()]);
+    for (let offset = 1; offset <= 43; offset++) expect(await reader.batch(offset)).toEqual(await store.batch(offset));
+    expect([...(await reader.asOf(20)).people.scan()]).toEqual([...(await store.asOf(20)).people.scan()]);
     expect(errors).toEqual([]);
   });
 
@@ -222,7 +222,7 @@ describe('folders of older formats', () => {
     await using again = await openStore({ tables: goldenTables, log: logOf() });
     const expected = inMemory();
     expect(again.now().everything.get('one')).toEqual({ ...expected.now().everything.get('one'), text: 'gone' });
-    expect(again.batch(4)).toEqual(expected.batch(4));
+    expect(await again.batch(4)).toEqual(expected.batch(4));
     again.check();
   });
 });
@@ -248,7 +248,7 @@ describe('batches of an older definition', () => {
     const store = await openStore({ tables: { users }, log: logOf() });
     await eraseAsAdvised(store, target, { fields: { email: 'gone' } });
     expect([filesWith('a@example.org'), filesWith('b@example.org').length > 0]).toEqual([[], true]);
-    expect(store.asOf(1).users.get('a')).toEqual({ id: 'a', email: 'gone' });
+    expect((await store.asOf(1)).users.get('a')).toEqual({ id: 'a', email: 'gone' });
     await store.close();
     await using again = await openStore({ tables: { users }, log: logOf() });
     expect([...again.now().users.scan()].map(({ email }) => email)).toEqual(['gone', 'b@example.org']);
@@ -317,7 +317,7 @@ describe('a log of which little is in memory', () => {
     await store.close();
     await using again = await openShort();
     expect(again.now().greeted.get('erased')).toEqual({ email: 'erased', at: 34 });
-    expect(() => again.asOf(40).greeted).toThrow('incomplete at offset 40');
+    await expect(async () => (await again.asOf(40)).greeted).rejects.toThrow('incomplete at offset 40');
   });
 
   it('is erased while others write and a projection follows far behind', async () => {
@@ -331,8 +331,8 @@ describe('a log of which little is in memory', () => {
     for (const address of addressesOf(3)) expect(filesWith(address)).toEqual([]);
     await follower.waitFor(store.head);
     expect([...follower.now().greeted.scan()]).toEqual([...store.now().greeted.scan()]);
-    expect(() => store.asOf(offset - 1).greeted).toThrow('incomplete');
-    expect(store.asOf(23).greeted.size).toBe(3);
+    await expect(async () => (await store.asOf(offset - 1)).greeted).rejects.toThrow('incomplete');
+    expect((await store.asOf(23)).greeted.size).toBe(3);
   });
 
   it('has no conflict between an old erasure and a query of another table', async () => {
@@ -370,7 +370,7 @@ describe('a log of which little is in memory', () => {
     await eraseAsAdvised(renaming, { table: 'people', key: 'p1' });
     await renaming.close();
     await using again = await openWith((y) => y);
-    expect(again.batch(1).events.map(({ data }) => data)).toEqual([
+    expect((await again.batch(1)).events.map(({ data }) => data)).toEqual([
       { person: 'erased', year: 0 },
       { person: 'p2', year: 1971 },
     ]);

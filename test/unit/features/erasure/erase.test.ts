@@ -226,10 +226,10 @@ describe('a store from which values are erased', () => {
     );
     store.transact((tx) => tx.customers.update('c2', { phone: '1' }));
     await follower.waitFor(store.head);
-    const leftTexts = () => {
+    const leftTexts = async () => {
       const rows = [...follower.now().contacts.scan(), ...follower.now().mails.scan()];
-      const past = Array.from({ length: follower.head - follower.floor + 1 }, (_, i) => {
-        const offset = follower.floor + i;
+      const past = await Array.fromAsync({ length: follower.head - follower.retainedFrom + 1 }, (_, i) => {
+        const offset = follower.retainedFrom + i;
         return follower.batch(offset);
       });
       const all = JSON.stringify([rows, past]);

@@ -43,7 +43,7 @@ it('a reader holds batches that the writer has deleted', async () => {
 it('a reader holds batches through an erasure, without the erased values', async () => {
   const { reader, follower, erase } = await holdBatches({ isCompacted: false });
   await erase();
-  expect(reader.floor).toBe(1);
+  expect(reader.stats().log.batches).toBe(reader.head);
   expect(await follower.next()).toMatchObject(firstBatch('erased'));
 });
 

@@ -29,5 +29,5 @@ it('a background projection that lags behind an erasure refuses the states that 
   const inYork = (at: number) => readAt(follower, at, (db) => db.totals.get('York')?.people);
   expect([await inYork(before), await inYork(offset)]).toEqual([1, 2]);
   for (const at of lost) await expect(inYork(at)).rejects.toMatchObject({ code: 'ProjectionStale' });
-  expect(() => follower.history('totals', 'York')).toThrow('an erasure has removed versions');
+  await expect(follower.history('totals', 'York')).rejects.toThrow('an erasure has removed versions');
 });

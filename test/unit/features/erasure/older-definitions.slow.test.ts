@@ -27,7 +27,7 @@ interface Transaction {
 interface RowStore extends Pick<DurableStore<never>, 'head' | 'batch' | 'snapshot' | 'restore' | 'close'> {
   stateHash(): string;
   saveSnapshot(): Promise<number>;
-  asOf(offset: number): { readonly rows: { scan(): Iterable<Row> } };
+  asOf(offset: number): Promise<{ readonly rows: { scan(): Iterable<Row> } }>;
   transact(body: (tx: Transaction) => void): Promise<unknown>;
   erase(row: { readonly table: 'rows'; readonly key: unknown }, options?: { readonly fields: Row }): Promise<unknown>;
   [Symbol.asyncDispose](): Promise<void>;
@@ -39,10 +39,10 @@ const open = async (codec: typeof avro, rows: unknown, options: object = {}) => 
 };
 
 /** All that a store can return, and its state hash. */
-const contentOf = (store: RowStore) => ({
+const contentOf = async (store: RowStore) => ({
   hash: store.stateHash(),
-  batches: Array.from({ length: store.head }, (_, i) => store.batch(i + 1)),
-  states: Array.from({ length: store.head }, (_, i) => [...store.asOf(i + 1).rows.scan()]),
+  batches: await Array.fromAsync({ length: store.head }, (_, i) => store.batch(i + 1)),
+  states: await Array.fromAsync({ length: store.head }, async (_, i) => [...(await store.asOf(i + 1)).rows.scan()]),
 });
 
 async function insert(codec: typeof avro, rows: unknown, row: Row, saves = false): Promise<void> {
@@ -67,17 +67,17 @@ describe.each(codecs)('erasing from rows as $name that are from an older definit
   ])('refuses %s, and changes nothing', async (_, older, newer, before, after) => {
     await insert(codec, older, { id: 'r1', a: before }, true);
     const store = await open(codec, newer);
-    const content = contentOf(store);
+    const content = await contentOf(store);
     await expect(eraseAsAdvised(store, { table: 'rows', key: 'r1' }, { fields: { a: after } })).rejects.toMatchObject({
       code: 'SchemaIncompatible',
       message: expect.stringContaining('does not allow one of the new values'),
     });
-    expect(contentOf(store)).toEqual(content);
+    expect(await contentOf(store)).toEqual(content);
     await eraseAsAdvised(store, { table: 'rows', key: 'r1' });
     await store.close();
     expect(await logOf(codec).verify()).toMatchObject({ isWhole: true, head: 2 });
     await using again = await open(codec, newer);
-    expect(again.batch(1).changes).toEqual([]);
+    expect((await again.batch(1)).changes).toEqual([]);
   });
 
   it('keeps the default of a field that they lack, in memory as in the log', async () => {
@@ -89,11 +89,11 @@ describe.each(codecs)('erasing from rows as $name that are from an older definit
     const store = await open(codec, newer);
     await store.transact((tx) => tx.rows.update('r1', { a: 'a secret' }));
     await eraseAsAdvised(store, { table: 'rows', key: 'r1' }, { fields: { a: 'gone' } });
-    const content = contentOf(store);
+    const content = await contentOf(store);
     expect(content.states.map(([row]) => row?.['a'])).toEqual(['none', 'gone', 'gone']);
     await store.close();
     await using again = await open(codec, newer);
-    expect(contentOf(again)).toEqual(content);
+    expect(await contentOf(again)).toEqual(content);
     expect(isInFiles('secret')).toBe(false);
   });
 

@@ -176,7 +176,7 @@ describe('a projection that follows a store', () => {
     await store.erase(p1, { eraseIn: ['all:meta'] });
     store.transact((tx) => tx.items.insert({ id: 'b', kind: 'York' }));
     await follower.waitFor(store.head);
-    expect([follower.now().kinds.get('York')?.n, follower.batch(1).meta]).toEqual([
+    expect([follower.now().kinds.get('York')?.n, (await follower.batch(1)).meta]).toEqual([
       1,
       { actor: 'erased', from: 'erased' },
     ]);

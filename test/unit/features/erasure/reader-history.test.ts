@@ -16,10 +16,10 @@ it('readers have the same history of a row as the process that has erased a fiel
   readers.push(await openStore({ ...options, readOnly: true }));
   for (const store of [writer, ...readers]) onTestFinished(() => store.close());
 
-  const history = [...writer.history('additions', 'a')];
+  const history = [...(await writer.history('additions', 'a'))];
   expect(history.at(-1)?.offset).toBe(writer.head);
   for (const reader of readers) {
     await reader.waitFor(writer.head);
-    expect([...reader.history('additions', 'a')]).toEqual(history);
+    expect([...(await reader.history('additions', 'a'))]).toEqual(history);
   }
 });

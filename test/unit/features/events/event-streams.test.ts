@@ -221,9 +221,11 @@ describe.each([json, avro])('a log with events and the codec $name', (codec) => 
 
   it('decodes to what was encoded', async () => {
     const store = await openWith(await writeLog(), events);
-    expect(store.batch(1).events).toStrictEqual([{ type: 'Counted', data: { n: 1 }, stream: 's', position: 1 }]);
-    expect(Object.isFrozen(store.batch(1).events[0]!.data)).toBe(true);
-    expect(data(store.stream('s').read())).toEqual([{ n: 1 }, { name: 'x' }]);
+    expect((await store.batch(1)).events).toStrictEqual([
+      { type: 'Counted', data: { n: 1 }, stream: 's', position: 1 },
+    ]);
+    expect(Object.isFrozen((await store.batch(1)).events[0]!.data)).toBe(true);
+    expect(data(await Array.fromAsync(store.stream('s').read()))).toEqual([{ n: 1 }, { name: 'x' }]);
     expect(await store.transact(() => undefined, { id: 'two' })).toMatchObject({ repeated: true, offset: 2 });
     await store.close();
   });
@@ -231,12 +233,12 @@ describe.each([json, avro])('a log with events and the codec $name', (codec) => 
   it('skips events of removed types, but keeps the positions', async () => {
     const medium = await writeLog();
     const store = await openWith(medium, { Counted: events.Counted }, ['Named']);
-    expect(store.batch(2).events).toEqual([]);
+    expect((await store.batch(2)).events).toEqual([]);
     expect(store.stream('s').head).toBe(2);
-    expect(data(store.stream('s').read())).toEqual([{ n: 1 }]);
+    expect(data(await Array.fromAsync(store.stream('s').read()))).toEqual([{ n: 1 }]);
     const { result } = await store.transact((tx) => tx.emit('Counted', { n: 3 }, { stream: 's' }).position);
     expect(result).toBe(3);
-    expect(data(store.stream('s').read({ from: 2, reverse: true }))).toEqual([{ n: 3 }]);
+    expect(data(await Array.fromAsync(store.stream('s').read({ from: 2, reverse: true })))).toEqual([{ n: 3 }]);
     await store.close();
     const without = await openStore({ tables, retired: ['Counted', 'Named'], log: medium.plan({}, codec) });
     await without.saveSnapshot();
@@ -244,7 +246,7 @@ describe.each([json, avro])('a log with events and the codec $name', (codec) => 
     medium.entries.splice(0);
     medium.floor = 4;
     const again = await openWith(medium, events);
-    expect(again.stream('s')).toMatchObject({ head: 3, floor: 4 });
+    expect([again.stream('s').head, await again.stream('s').floor]).toEqual([3, 4]);
     await again.close();
   });
 
@@ -259,8 +261,8 @@ describe.each([json, avro])('a log with events and the codec $name', (codec) => 
         migrate: { 2: ({ name }: { name: string }) => ({ first: name }) },
       }),
     });
-    expect(data(store.stream('s').read())).toEqual([{ count: 1, by: 'nobody' }, { first: 'x' }]);
-    expect(store.batch(1).events[0]!.type).toBe('Tallied');
+    expect(data(await Array.fromAsync(store.stream('s').read()))).toEqual([{ count: 1, by: 'nobody' }, { first: 'x' }]);
+    expect((await store.batch(1)).events[0]!.type).toBe('Tallied');
     await store.close();
   });
 
@@ -288,7 +290,7 @@ describe.each([json, avro])('a log with events and the codec $name', (codec) => 
     expect(store.stream('s')).toMatchObject({ head: 0 });
     expect(store.with((tx) => data(tx.stream('s').read())).result).toEqual([{ n: 1 }]);
     await pending;
-    expect(data(store.stream('s').read())).toEqual([{ n: 1 }]);
+    expect(data(await Array.fromAsync(store.stream('s').read()))).toEqual([{ n: 1 }]);
     await store.close();
   });
 });

@@ -20,8 +20,9 @@ describe('the error for events that the log lacks', () => {
     await restored.restore(snapshot);
     await using durable = await openStore({ ...options, snapshot, log: new MemoryMedium().plan() });
     for (const store of [createStore({ ...options, snapshot }), restored, durable]) {
-      expect(() => store.stream('s').read()).toThrow(/older than the snapshot.*is 4\..*`streamsAsState`/);
-      expect(() => store.stream('s').read()).not.toThrow(/`keep`|`retain`/);
+      const read = async () => Array.fromAsync(store.stream('s').read());
+      await expect(read).rejects.toThrow(/older than the snapshot.*is 4\..*`streamsAsState`/);
+      await expect(read).rejects.not.toThrow(/`keep`|`retain`/);
     }
     expect(() => restored.transact((tx) => [...tx.stream('s').read()])).toThrow('began, at batch 3;');
   });

@@ -101,9 +101,9 @@ describe('a large past state', () => {
     await save(store, 60, 60);
     await store.saveSnapshot();
     await save(store, 100);
-    using past = store.asOf(61);
+    using past = await store.asOf(61);
     expect(past.docs.get(59)).toBe(store.read((db) => db.docs.get(59)));
-    using later = store.asOf(95);
+    using later = await store.asOf(95);
     expect([past.docs.get(0), later.docs.get(0)]).toEqual([doc(0, 61), doc(0, 95)]);
     expect(store.stats().history.made).toBe(2);
   });
@@ -115,7 +115,7 @@ describe('a large past state', () => {
     heap.exhaust();
     const count = () => readAt(store, 60, (db) => [...db.docs.scan()].length);
     expect(await rejectionOf(count())).toMatchObject({ code: 'HistoryFull', reason: 'PastTooLarge' });
-    expect(await rejectionOf(store.asOfAsync(60))).toMatchObject({ reason: 'PastTooLarge' });
+    expect(await rejectionOf(store.asOf(60))).toMatchObject({ reason: 'PastTooLarge' });
     expect(await readAt(store, 60, (db) => db.docs.get(5))).toEqual(doc(5, 6));
     const points = timeline(store, (db) => [...db.docs.scan()].length, { from: 1, to: 60 });
     expect(await rejectionOf(lastValueFrom(points))).toMatchObject({ reason: 'PastTooLarge' });

@@ -32,9 +32,9 @@ async function openShared() {
 }
 
 it.each<[string, string, (store: Awaited<ReturnType<typeof openShared>>) => Promise<unknown>]>([
-  ['a history', 'in pages', (store) => store.historyAsync('docs', 1)],
-  ['a diff', 'closer together', (store) => store.diffAsync(1, 9)],
-  ['a stream', 'batch by batch', (store) => store.streamAsync('saves')],
+  ['a history', 'in pages', (store) => store.history('docs', 1)],
+  ['a diff', 'closer together', (store) => store.diff(1, 9)],
+  ['a stream', 'batch by batch', (store) => Array.fromAsync(store.stream('saves').read())],
   ['the undo of a range', 'shorter range', (store) => store.undo({ from: 1, actor: 'ada' }, { merge: true })],
 ])('refuses %s only while it does not fit', async (_, advice, read) => {
   const heap = useSmallHeap();
@@ -53,7 +53,7 @@ it('refuses an erasure whose texts do not fit, and changes nothing', async () =>
   heap.exhaust();
   expect(await rejectionOf(store.erase({ table: 'docs', key: 0 }))).toMatchObject({ reason: 'PastTooLarge' });
   heap.free();
-  expect(store.history('docs', 0)).toHaveLength(3);
+  expect(await store.history('docs', 0)).toHaveLength(3);
   await store.erase({ table: 'docs', key: 0 });
 });
 
@@ -104,17 +104,17 @@ it('returns a small diff of many batches in a full heap', async () => {
   const store = await openDocs(join(folder, 'diff'));
   for (let i = 0; i < 20; i++) await store.transact((tx) => tx.docs.put({ id: 1, body: `${i}`.padEnd(1000) }));
   heap.exhaust();
-  expect(store.diff(1, 20)).toHaveLength(1);
+  expect(await store.diff(1, 20)).toHaveLength(1);
 });
 
 it('keeps each version once, and serves a page of a history that does not fit', async () => {
   const heap = useSmallHeap();
   const store = await openDocs(join(folder, 'history'), { mode: 'production' });
   await save(store, 40);
-  const [first, second] = store.history('docs', 0);
+  const [first, second] = await store.history('docs', 0);
   expect(second!.before).toBe(first!.after);
   heap.exhaust();
-  expect(() => store.history('docs', 0)).toThrow('does not fit');
+  await expect(store.history('docs', 0)).rejects.toThrow('does not fit');
   const handler = serve(store, {
     authenticate: () => ({ user: { id: 'ada' } }),
     access: { docs: { read: true, past: true } },

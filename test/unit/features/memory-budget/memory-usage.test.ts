@@ -26,7 +26,7 @@ describe('streams', () => {
       await writer.transact((tx) => jobs(batch).forEach((stream) => tx.emit('Done', {}, { stream })));
     const { log, memory } = writer.stats();
     expect(log).toEqual({ batches: 3, bytes: 3 * 100 * 8 });
-    expect([...writer.stream('job-0-0').read()]).toHaveLength(1);
+    expect(await Array.fromAsync(writer.stream('job-0-0').read())).toHaveLength(1);
     await writer.saveSnapshot();
     await writer.close();
     await using store = await open();
@@ -61,18 +61,18 @@ describe('a nearly full heap', () => {
     await save(writer, 60, 5);
     await writer.close();
     const store = await openDocs(join(folder, 'idle'));
-    const read = () => {
-      using past = store.asOf(7);
-      return [past.docs.get(1), store.history('docs', 1).length];
+    const read = async () => {
+      using past = await store.asOf(7);
+      return [past.docs.get(1), (await store.history('docs', 1)).length];
     };
-    expect(read()).toEqual([doc(1, 7), 12]);
+    expect(await read()).toEqual([doc(1, 7), 12]);
     expect(bytesOf(store, 'pastStates')).toBeGreaterThan(50_000);
     const indexBytes = bytesOf(store, 'logIndexes');
     heap.fill();
     await save(createStore({ tables, onError() {} }), 1);
     expect(bytesOf(store, 'pastStates')).toBe(0);
     expect(bytesOf(store, 'logIndexes')).toBeLessThan(indexBytes);
-    expect(read()).toEqual([doc(1, 7), 12]);
+    expect(await read()).toEqual([doc(1, 7), 12]);
   });
 
   it('releases loaded streams once per garbage collection, even if the process only reads', async () => {
@@ -83,7 +83,7 @@ describe('a nearly full heap', () => {
     for (const batch of [0, 1])
       await store.transact((tx) => jobs(batch).forEach((stream) => tx.emit('Done', {}, { stream })));
     const load = async (count: number) => {
-      for (const name of jobs(0, count)) expect([...(await store.streamAsync(name)).read()]).toHaveLength(1);
+      for (const name of jobs(0, count)) expect(await Array.fromAsync(store.stream(name).read())).toHaveLength(1);
       return bytesOf(store, 'loadedStreams');
     };
     const ofTwo = await load(2);

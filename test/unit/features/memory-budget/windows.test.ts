@@ -19,14 +19,14 @@ describe('the default window on a folder', () => {
     useSmallHeap();
     const store = await openDocs(join(folder, 'share'), { stateHash: true });
     await store.transact((tx) => tx.docs.put(doc(7, 1)), { meta: { actor: 'ada' } });
-    const first = store.batch(1);
+    const first = await store.batch(1);
     const hash = store.stateHash();
     await save(store, 80);
-    expect(store.stats()).toMatchObject({ floor: 1, log: { batches: 10 } });
-    using past = store.asOf(2);
+    expect(store.stats()).toMatchObject({ retainedFrom: 1, log: { batches: 10 } });
+    using past = await store.asOf(2);
     expect(past.docs.get(0)).toEqual(doc(0, 2));
     expect(store.stateHash(1)).toBe(hash);
-    expect(store.batchOf(first.id!)?.offset).toBe(1);
+    expect((await store.batchOf(first.id!))?.offset).toBe(1);
     expect(undoStacks(store).undoable('ada')).toEqual([1]);
     expect(undoStacks(await store.fork()).undoable('ada')).toEqual([1]);
   });
@@ -70,13 +70,13 @@ describe('other windows', () => {
     using replica = openReplica({ tables, onError });
     source.changes().subscribe((batch) => replica.apply(batch));
     await save(source, 40);
-    expect(replica.store.floor).toBe(1);
+    expect(replica.store.retainedFrom).toBe(1);
     heap.fill();
     await save(source, 40);
-    expect(replica.store.floor).toBe(71);
+    expect(replica.store.retainedFrom).toBe(71);
     heap.free();
     await save(source, 40);
-    expect(replica.store.floor).toBe(71);
+    expect(replica.store.retainedFrom).toBe(71);
     expect(await warnings()).toMatchObject([{ reason: 'WindowReduced', isWarning: true }]);
   });
 
@@ -99,7 +99,7 @@ describe('other windows', () => {
     const write = (id: string, input: number) =>
       store.transact(() => {}, { id, input, meta: doc(0, 0), evenEmpty: true });
     for (let i = 0; i < 40; i++) await write(`request ${i}`, 1);
-    expect(store.floor).toBe(31);
+    expect(store.stats().log.batches).toBe(10);
     expect(await write('request 0', 1)).toMatchObject({ offset: 1, repeated: true });
     await expect(write('request 0', 2)).rejects.toThrow('had another input');
   });
@@ -108,7 +108,7 @@ describe('other windows', () => {
     useSmallHeap().fill();
     await using store = await openShared({ keep: { batches: 100_000 }, onError() {} });
     await save(store, 40);
-    expect(store.floor).toBe(1);
+    expect(store.stats().log.batches).toBe(40);
   });
 
   it('shrink without deleting the batches of a shared log, or forgetting their generated ids', async () => {
@@ -117,11 +117,11 @@ describe('other windows', () => {
     const log = sharedLog(() => Promise.resolve(medium.open()), { name: 'docs', snapshotEvery: { batches: 5 } });
     await using store = await openStore({ tables, log, onError() {}, retain: { batches: 100_000 } });
     await save(store, 1);
-    const { id } = store.batch(1);
+    const { id } = await store.batch(1);
     await save(store, 40);
     await store.saveSnapshot();
-    expect([store.floor, store.retainedFrom]).toEqual([32, 1]);
-    expect(store.batchOf(id!)?.offset).toBe(1);
+    expect([store.stats().log.batches, store.retainedFrom]).toEqual([10, 1]);
+    expect((await store.batchOf(id!))?.offset).toBe(1);
   });
 
   it('stay whole if replicated commands read them', () => {

@@ -76,7 +76,7 @@ describe.each(LOGS)('the past before a new primary key, in %s', (_, newLog, opti
       const rows = states.map((_rows, offset) => rowAt(offset, email)).slice(from, to + 1);
       const last = lastValueFrom(timeline(store, (db) => db.users.get(email), { from, to }));
       expect(await orCode(last.then(({ value }) => value))).toEqual(rows.includes(REFUSED) ? REFUSED : rows.at(-1));
-      const history = await orCode(store.historyAsync('users', email, { from: from + 1, to }));
+      const history = await orCode(store.history('users', email, { from: from + 1, to }));
       const versions = rows.slice(1).filter((row, i) => row !== rows[i]);
       if (rows.some((row) => row !== REFUSED))
         expect(history).toEqual(
@@ -84,7 +84,7 @@ describe.each(LOGS)('the past before a new primary key, in %s', (_, newLog, opti
         );
 
       if (!isUnique(from) || !isUnique(to)) continue;
-      const change = (await store.diffAsync(to, from)).find(({ key }) => key === email);
+      const change = (await store.diff(to, from)).find(({ key }) => key === email);
       expect(change && [change.after, change.before]).toEqual(
         rows[0] === rows.at(-1) ? undefined : [rows[0], rows.at(-1)],
       );
@@ -113,7 +113,7 @@ describe.each(LOGS)('the recorded past of a projection, in %s', (_, newLog, opti
     const store = await open();
     onTestFinished(() => store.close());
     const counts = async (key: string, range = {}) =>
-      (await store.historyAsync('totals', key, range)).map(({ after }) => after?.users);
+      (await store.history('totals', key, range)).map(({ after }) => after?.users);
     return { store, counts, warnings };
   }
 
@@ -126,11 +126,11 @@ describe.each(LOGS)('the recorded past of a projection, in %s', (_, newLog, opti
 
   it('begins at the rebuild: an earlier history or diff is refused', async () => {
     const { store, counts, warnings } = await afterRelease([counted]);
-    await store.diffAsync(4, 6);
+    await store.diff(4, 6);
     expect([await counts('a', { from: 4 }), warnings]).toEqual([[3, 4], []]);
     expect(await orCode(counts('a'))).toBe('ProjectionStale');
-    expect(await orCode(store.diffAsync(1, 6))).toBe('ProjectionStale');
-    expect(await store.diffAsync(1, 6, { tables: ['users'] })).toHaveLength(4);
+    expect(await orCode(store.diff(1, 6))).toBe('ProjectionStale');
+    expect(await store.diff(1, 6, { tables: ['users'] })).toHaveLength(4);
   });
 
   it('begins at the build of an added projection', async () => {

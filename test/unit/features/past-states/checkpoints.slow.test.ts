@@ -115,7 +115,7 @@ describe('the history option', () => {
     fill(store, 20);
     await runNextSlices();
     fill(store, 15);
-    expect([store.floor, store.stats().history]).toMatchObject([16, { from: 20, checkpoints: 0 }]);
+    expect([store.retainedFrom, store.stats().history]).toMatchObject([16, { from: 20, checkpoints: 0 }]);
     fill(store, 80);
     for (let i = 0; i < 20; i++) await runNextSlices();
     expect(store.holders()).toEqual([]);
@@ -154,7 +154,9 @@ describe('the history option', () => {
     await expect.poll(() => store.stats().history).toMatchObject({ from: 55, checkpoints: 3 });
     expect(store.stats().tables.items.past).toBe(5);
     const all = Array.from({ length: 61 }, (_, n) => n);
-    expect(all.map((offset) => store.asOf(offset).items.get('a')?.n ?? 0)).toEqual(all);
+    expect(await Array.fromAsync(all, async (offset) => (await store.asOf(offset)).items.get('a')?.n ?? 0)).toEqual(
+      all,
+    );
     await store.close();
   });
 });

@@ -22,17 +22,17 @@ async function open(more = {}) {
   return { medium, store };
 }
 
-describe("firstWhere with from: 'log'", () => {
+describe('firstWhere on a stored log', () => {
   it('finds states whose batches only the log outside the process still has', async () => {
     const { store } = await open();
-    expect(store.floor).toBe(18);
-    const reaches = (n: number) => store.firstWhere((db) => db.items.get('i1')?.n === n, { from: 'log' });
+    expect(store.stats().log.batches).toBe(3);
+    const reaches = (n: number) => store.firstWhere((db) => db.items.get('i1')?.n === n);
     expect(await reaches(7)).toMatchObject({ offset: 7, batch: { changes: [{ after: { n: 7 } }] } });
     expect(await reaches(17)).toMatchObject({ offset: 17, batch: { offset: 17 } });
     expect(await reaches(19)).toMatchObject({ offset: 19, batch: { offset: 19 } });
     expect(await reaches(20)).toBeUndefined();
-    expect(await store.firstWhere((db) => db.items.size === 0, { from: 'log' })).toEqual({ offset: 0 });
-    expect(store.firstWhere((db) => db.items.size === 2, { from: 17 })).toEqual({ offset: 17 });
+    expect(await store.firstWhere((db) => db.items.size === 0)).toEqual({ offset: 0 });
+    expect(await store.firstWhere((db) => db.items.size === 2, { from: 17 })).toEqual({ offset: 17 });
     expect(store.holders()).toEqual([]);
     await store.close();
   });
@@ -43,14 +43,14 @@ describe("firstWhere with from: 'log'", () => {
     await store.transact((tx) => tx.items.put({ id: 'i1', n: 21 }));
     await store.saveSnapshot();
     expect(medium.floor).toBeGreaterThan(1);
-    const search = store.firstWhere((db) => db.items.size === 2, { from: 'log' });
+    const search = store.firstWhere((db) => db.items.size === 2);
     await expect(search).rejects.toMatchObject({ code: 'OffsetCompacted', floor: medium.floor });
     await store.close();
   });
 
   it('finds a batch that leaves the memory during the search', async () => {
     const { store } = await open();
-    const search = store.firstWhere((db) => db.items.get('i1')?.n === 19, { from: 'log' });
+    const search = store.firstWhere((db) => db.items.get('i1')?.n === 19);
     for (let n = 21; n <= 30; n++) await store.transact((tx) => tx.items.put({ id: `i${n % 2}`, n }));
     expect(await search).toMatchObject({ offset: 19 });
     await store.close();
@@ -79,7 +79,7 @@ describe("firstWhere with from: 'log'", () => {
     for (let n = 1; n <= 9; n++) await store.transact((tx) => tx.items.put({ id: 'i1', n }));
     let openGate = () => {};
     gate = new Promise((resolve) => (openGate = resolve));
-    const search = store.firstWhere((db) => db.items.get('i1')?.n === 99, { from: 'log' });
+    const search = store.firstWhere((db) => db.items.get('i1')?.n === 99);
     await store.restore(await store.snapshot().toBytes(), { lineage: 'other' });
     openGate();
     await expect(search).rejects.toMatchObject({ code: 'LineageChanged' });
@@ -89,7 +89,7 @@ describe("firstWhere with from: 'log'", () => {
 
   it('rejects if the condition is not a function', async () => {
     const { store } = await open();
-    await expect(store.firstWhere('items' as never, { from: 'log' })).rejects.toMatchObject({ code: 'OptionInvalid' });
+    await expect(store.firstWhere('items' as never)).rejects.toMatchObject({ code: 'OptionInvalid' });
     await store.close();
   });
 });

@@ -42,7 +42,7 @@ async function takeOver(store: Store) {
   await store.transact((tx) => tx.items.put({ id: 0, n: 0 }), { evenEmpty: true });
   await store.waitForRebuilds();
   const batches = [];
-  for await (const { batch } of store.stepsAsync({ from: 1 })) batches.push(batch);
+  for await (const { batch } of store.steps({ from: 1 })) batches.push(batch);
   return batches.findLast(({ meta }) => meta['projection'] !== undefined)!;
 }
 
@@ -136,7 +136,7 @@ describe('a running process that takes a shared log back', () => {
     await writer.erase({ table: 'items', key: 2 });
     await using restarted = await open(log, 'first', { readOnly: true, keep: { batches: 100 } });
     expect(idsIn(restarted)).toEqual([0, 3]);
-    expect(restarted.batch(offset).changes.map(({ key }) => key)).not.toContain(2);
+    expect((await restarted.batch(offset)).changes.map(({ key }) => key)).not.toContain(2);
   });
 });
 

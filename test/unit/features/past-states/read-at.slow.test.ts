@@ -143,7 +143,7 @@ describe('readAt', () => {
 
   it('works on a wrapper of a store', async () => {
     const { store, model } = await openShop('folder', 200);
-    const wrapper = { asOfAsync: store.asOfAsync.bind(store) } as typeof store;
+    const wrapper = { asOf: store.asOf.bind(store) } as typeof store;
     expect(await readAt(wrapper, 50, (db) => db.orders.size)).toBe(model.asOf(50).orders.size);
   });
 });
@@ -153,7 +153,7 @@ it('a step stays readable when the views of earlier steps are garbage-collected'
   const { store, model } = await openShop('folder', 100);
   const expected = [50, 51, 52].map((offset) => model.asOf(offset).orders.get(5));
   watch.mockClear();
-  for (const { view } of store.steps({ from: 50, to: 52 })) {
+  for await (const { view } of store.steps({ from: 50, to: 52 })) {
     for (const [, finalize] of watch.mock.calls.slice(0, -1)) finalize();
     expect(view.orders.get(5)).toEqual(expected.shift());
   }

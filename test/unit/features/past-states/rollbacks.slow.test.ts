@@ -134,12 +134,12 @@ describe.each([
     await (await deploy(log, releases, new TestRandom(1), () => 0)).store.close();
     const warnings: unknown[] = [];
     await using store = await open(log, 'first', { keep: { batches: 100 }, onError: (error) => warnings.push(error) });
-    await store.diffAsync(store.head - 5, store.head);
-    await store.historyAsync('copy', 0, { from: store.head - 5 });
-    await store.historyAsync('items', 0);
+    await store.diff(store.head - 5, store.head);
+    await store.history('copy', 0, { from: store.head - 5 });
+    await store.history('items', 0);
     expect(warnings).toEqual([]);
-    await expect(store.diffAsync(withoutRows, store.head)).rejects.toMatchObject({ code: 'ProjectionStale' });
-    await expect(store.historyAsync('copy', 0)).rejects.toMatchObject({ code: 'ProjectionStale' });
+    await expect(store.diff(withoutRows, store.head)).rejects.toMatchObject({ code: 'ProjectionStale' });
+    await expect(store.history('copy', 0)).rejects.toMatchObject({ code: 'ProjectionStale' });
   });
 
   it('refuses `history` and `diff` across a rebuild that ignored the earlier rows', async () => {
@@ -147,11 +147,11 @@ describe.each([
     await (await deploy(log, ['first', 'newField'], new TestRandom(1), () => 1)).store.close();
     const warnings: unknown[] = [];
     await using store = await open(log, 'first', { onError: (error) => warnings.push(error) });
-    await store.diffAsync(1, 5);
-    await store.historyAsync('copy', 0, { from: 1, to: 5 });
+    await store.diff(1, 5);
+    await store.history('copy', 0, { from: 1, to: 5 });
     expect(warnings).toEqual([]);
-    await expect(store.diffAsync(5, 6)).rejects.toMatchObject({ code: 'ProjectionStale' });
-    await expect(store.historyAsync('copy', 0)).rejects.toMatchObject({ code: 'ProjectionStale' });
+    await expect(store.diff(5, 6)).rejects.toMatchObject({ code: 'ProjectionStale' });
+    await expect(store.history('copy', 0)).rejects.toMatchObject({ code: 'ProjectionStale' });
   });
 });
 
@@ -185,6 +185,6 @@ it.each<[Release[], string | undefined]>([
     if (writer.head > releases.length * IDS.length) await writer.saveSnapshot();
   }
   await using store = await openStore({ ...options, projections: RELEASES.first });
-  const search = store.firstWhere((db) => db.copy.has(9), { from: 'log' });
+  const search = store.firstWhere((db) => db.copy.has(9));
   expect(await search.catch((error: MemoirError) => error.code)).toBe(code);
 });

@@ -94,7 +94,7 @@ describe('a state older than history.batches', () => {
 
   it('can be read as long as the log has the next batch', async () => {
     const store = await filled({ batches: 5, checkpointEvery: 10 }, { keep: { batches: 32 } });
-    expect([store.floor, store.stats().history.checkpoints]).toEqual([69, 3]);
+    expect([store.retainedFrom, store.stats().history.checkpoints]).toEqual([69, 3]);
     expect(numbers(store.asOf(68))).toEqual(wanted(68));
     expect(refused(() => store.asOf(67))).toBe('OffsetCompacted');
     expect(refused(() => store.asOf(101))).toBe('OffsetInFuture');
@@ -178,9 +178,11 @@ describe('a state older than history.batches', () => {
     await first.close();
     const newTables = { items: table(Item, { primaryKey: 'id', indexes: { byNote: ['note'] } }) };
     const store = await openStore({ tables: newTables, log: medium.plan() });
-    expect(() => store.asOf(1)).toThrow(expect.objectContaining({ code: 'MissingValue', index: 'byNote' }));
-    expect([2, 3].map((offset) => store.asOf(offset).items.first('byNote')?.note)).toEqual(['x', 'y']);
-    expect(store.history('items', 'a').map(({ after }) => after?.n)).toEqual([1, 2, 3]);
+    await expect(store.asOf(1)).rejects.toThrow(expect.objectContaining({ code: 'MissingValue', index: 'byNote' }));
+    expect(
+      await Array.fromAsync([2, 3], async (offset) => (await store.asOf(offset)).items.first('byNote')?.note),
+    ).toEqual(['x', 'y']);
+    expect((await store.history('items', 'a')).map(({ after }) => after?.n)).toEqual([1, 2, 3]);
     await store.close();
   });
 });

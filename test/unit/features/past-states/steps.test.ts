@@ -28,7 +28,7 @@ describe('store.steps', () => {
   it('returns nothing where there is no batch yet', () => {
     const store = open({});
     expect([...store.steps()]).toEqual([]);
-    expect([...store.steps({ from: store.head, to: store.floor })]).toEqual([]);
+    expect([...store.steps({ from: store.head, to: store.retainedFrom })]).toEqual([]);
     fill(store, 2);
     expect([...store.steps({ from: 3 })]).toEqual([]);
     expect([...store.steps({ from: 3, to: 2 })]).toEqual([]);
@@ -111,11 +111,11 @@ describe('store.steps', () => {
     fill(store, 3);
     const image = await readSnapshot(await store.snapshot().toBytes());
     const overtaken = () => {
-      for (const _ of store.steps({ from: store.floor })) fill(store, 3);
+      for (const _ of store.steps({ from: store.retainedFrom })) fill(store, 3);
     };
     expect(errorOf(overtaken).code).toBe('OffsetCompacted');
     expect(store.holders()).toEqual([]);
-    const steps = store.steps({ from: store.floor })[Symbol.iterator]();
+    const steps = store.steps({ from: store.retainedFrom })[Symbol.iterator]();
     steps.next();
     await store.restore(image);
     expect(errorOf(() => steps.next()).code).toBe('LineageChanged');
@@ -131,11 +131,11 @@ describe('store.steps', () => {
     }
     await first.close();
     const store = await openStore({ tables: { items }, log: medium.plan() });
-    expect(store.floor).toBe(1);
+    expect(store.retainedFrom).toBe(1);
     const replica = openReplica({ tables: { items }, lineage: store.lineage });
-    for (const { batch } of store.steps()) replica.apply(batch);
+    for await (const { batch } of store.steps()) replica.apply(batch);
     for (const reader of [store, replica.store]) {
-      const found = Array.from(reader.steps({ from: 9, to: 1 }), ({ view }) => view.items.get('a')?.n);
+      const found = await Array.fromAsync(reader.steps({ from: 9, to: 1 }), ({ view }) => view.items.get('a')?.n);
       expect(found).toEqual([9, 8, 7, 6, 5, 4, 3, 2, 1]);
     }
     await store.close();
@@ -156,7 +156,7 @@ describe('store.steps', () => {
     for (const n of [1, 2, 3]) fsm.apply({ index: n * 10, term: 1, data: fsm.encode('set', { n }) });
     await projected.waitFor(3);
     expect(Array.from(fsm.store.steps({ from: 3, to: 1 }), ({ view }) => view.counters.get('c')?.n)).toEqual([3, 2, 1]);
-    expect(Array.from(projected.steps(), ({ view }) => view.doubles.get('c')?.n)).toEqual([2, 4, 6]);
+    expect(await Array.fromAsync(projected.steps(), ({ view }) => view.doubles.get('c')?.n)).toEqual([2, 4, 6]);
     expect(fsm.store.firstWhere((db) => db.counters.get('c')?.n === 2)?.batch?.meta['index']).toBe(20);
     projected.close();
   });

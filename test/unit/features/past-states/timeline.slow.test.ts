@@ -173,7 +173,7 @@ describe('timeline', () => {
     const points = await all(timeline(store, isStale, { to: store.head }));
     expect(points.map(({ offset, value }) => `${offset} ${value}`)).toEqual(['1 false', '4 true', '7 false']);
     expect(await readAt(store, 2, isStale)).toBe(false);
-    const search = store.firstWhereAsync((db) => db.totals.has('nobody'));
+    const search = store.firstWhere((db) => db.totals.has('nobody'));
     await expect(search).rejects.toMatchObject({ code: 'ProjectionStale' });
   });
 

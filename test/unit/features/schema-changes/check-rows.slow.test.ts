@@ -129,6 +129,6 @@ it('lets a node start with a value in its past that a codec refuses, and reports
   await node.close();
   const restarted = await open('n1', release(Nick));
   await restarted.run('set', { _tag: 'Some', value: 'Ada' });
-  expect(restarted.store.batch(restarted.store.head - 2).changes).toMatchObject([{ after: ADA }]);
+  expect((await restarted.store.batch(restarted.store.head - 2)).changes).toMatchObject([{ after: ADA }]);
   await expect.poll(() => errors).toMatchObject([{ reason: 'CodecChanged' }]);
 });

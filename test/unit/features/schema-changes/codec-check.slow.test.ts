@@ -61,7 +61,7 @@ describe.each([json, avro])('a codec of io-ts-types, in $name', (bytes) => {
     const { optionsFor, warnings } = await logWith(Deep, v, bytes);
     await using store = await openStore(optionsFor(Deep));
     expect(store.now().users.get('u1')).toEqual({ id: 'u1', v });
-    expect([...store.stream('u1').read()]).toMatchObject([{ data: { v } }]);
+    expect(await Array.fromAsync(store.stream('u1').read())).toMatchObject([{ data: { v } }]);
     expect(warnings).toEqual([]);
   });
 });
@@ -279,7 +279,9 @@ describe('a row of the past, whose replacement is not read', () => {
     await using store = await reopened();
     const past = readAt(store, 100, (db) => [...db.users.scan()]);
     await expect(past).rejects.toMatchObject({ ...REFUSAL, key: ['u2'] });
-    expect(() => store.asOf(100).users.get('u2')).toThrow(expect.objectContaining({ ...REFUSAL, key: ['u2'] }));
+    await expect(async () => (await store.asOf(100)).users.get('u2')).rejects.toThrow(
+      expect.objectContaining({ ...REFUSAL, key: ['u2'] }),
+    );
   });
 });
 

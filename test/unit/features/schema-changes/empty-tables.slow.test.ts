@@ -44,11 +44,11 @@ describe.each([false, true])('a table in a folder (snapshots: %s)', (savesSnapsh
     expect(await run(after, (store) => store.erase({ table: 'rooms', key: 'a' }), rowsOf('tools'))).toEqual([row]);
     expect(valuesIn(await memoir('rows', dir, 'tools', '--at', '2', '--json'))).toEqual([row]);
     await using reader = await openRelease({ ...after, readOnly: true }, log);
-    const sizeAt = (offset: number) => {
-      using view = reader.asOf(offset);
+    const sizeAt = async (offset: number) => {
+      using view = await reader.asOf(offset);
       return view['tools']!.size;
     };
-    expect([1, 2].map(sizeAt)).toEqual([0, 1]);
+    expect(await Array.fromAsync([1, 2], sizeAt)).toEqual([0, 1]);
   });
 
   describe.each([

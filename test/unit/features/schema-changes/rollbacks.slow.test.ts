@@ -79,10 +79,10 @@ describe.each([
         expect.stringContaining('opens the log, but cannot read a part of its past'),
       ]);
       expect(await run(older, put('rooms', { ...attic, id: 'hall' }), save)).toHaveLength(2);
-      await expect(run(older, (store) => store.asOfAsync(2))).rejects.toMatchObject({ key: ['attic'] });
+      await expect(run(older, (store) => store.asOf(2))).rejects.toMatchObject({ key: ['attic'] });
       expect(await run(release({ note: text }))).toHaveLength(2);
       await run(newer, async (store) => {
-        using past = await store.asOfAsync(2);
+        using past = await store.asOf(2);
         expect(past['rooms']!.get('attic')).toMatchObject({ status: 'repair' });
       });
     },

@@ -134,16 +134,16 @@ describe('a fold that was changed without its version', () => {
   });
 
   it('leaves the state and its past as they were', async () => {
-    const stateOf = (store: Store) => [store.head, store.stateHash(), [...store.asOf(2).orders.scan()]];
+    const stateOf = async (store: Store) => [store.head, store.stateHash(), [...(await store.asOf(2)).orders.scan()]];
     let state: unknown;
     await run(revenue(), async (store) => {
       await insert(3)(store);
       await store.transact((tx) => tx.orders.delete(1));
-      state = structuredClone(stateOf(store));
+      state = structuredClone(await stateOf(store));
     });
     const modifying = (order: Order): number => (order.id === 2 ? ++order.net : order.net);
-    const check = (store: Store) => {
-      expect(stateOf(store)).toEqual(state);
+    const check = async (store: Store) => {
+      expect(await stateOf(store)).toEqual(state);
       // The row is frozen, so the fold throws.
       expect(store.stats().scrub).toMatchObject([{ reason: 'FoldFailed' }]);
     };

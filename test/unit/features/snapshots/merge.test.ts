@@ -63,10 +63,12 @@ describe('a merge', () => {
     const heap = useSmallHeap();
     const added = spyOn(NetRows.prototype, 'add');
     heap.exhaust();
-    expect(() => store.asOf(30)).toThrow(expect.objectContaining({ code: 'HistoryFull', reason: 'PastTooLarge' }));
+    await expect(store.asOf(30)).rejects.toThrow(
+      expect.objectContaining({ code: 'HistoryFull', reason: 'PastTooLarge' }),
+    );
     expect(added).not.toHaveBeenCalled();
     heap.free();
-    expect([...store.asOf(30).docs.scan()]).toEqual([doc(0, 28), doc(1, 29), doc(2, 30)]);
+    expect([...(await store.asOf(30)).docs.scan()]).toEqual([doc(0, 28), doc(1, 29), doc(2, 30)]);
     expect(added).toHaveBeenCalled();
   });
 
@@ -112,7 +114,7 @@ describe('a merge', () => {
     async function pastWith(threshold: number) {
       mergeAbove(threshold);
       await using migrated = await openStore({ ...options, migrate });
-      return await migrated.asOfAsync(7).then((view) => [...view.names.scan()], String);
+      return await migrated.asOf(7).then((view) => [...view.names.scan()], String);
     }
     const applied = await pastWith(Infinity);
     expect(applied).toContain('keys must be unique');

@@ -68,7 +68,7 @@ describe('store.stateHash', () => {
     const hashes: string[] = [];
     store.changes().subscribe(({ offset }) => hashes.push(store.stateHash(offset)));
     for (let i = 0; i < 1000; i++) put('a', i);
-    expect(store.floor).toBe(701);
+    expect(store.retainedFrom).toBe(701);
     for (let offset = 700; offset <= 1000; offset++) expect(store.stateHash(offset)).toBe(hashes[offset - 1]);
     expect(store.stateHash({ lineage: 'one', offset: 1000 })).toBe(store.stateHash());
     expect(() => store.stateHash(699)).toThrow(code('OffsetCompacted'));

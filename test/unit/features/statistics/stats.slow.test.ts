@@ -35,8 +35,8 @@ describe('stats', () => {
     put(3, 'b');
     put(4, 'a', []);
     store.transact((tx) => tx.tasks.delete(5));
-    const { head, floor, tables: counted, log } = store.stats();
-    expect([head, floor, log.batches]).toEqual([13, 1, 13]);
+    const { head, retainedFrom, tables: counted, log } = store.stats();
+    expect([head, retainedFrom, log.batches]).toEqual([13, 1, 13]);
     expect(log.bytes).toBeGreaterThan(0);
     expect(counted.notes).toMatchObject({ rows: 0, past: 0, indexes: { primaryKey: { entries: 0, past: 0 } } });
     expect(counted.tasks).toMatchObject({
@@ -72,8 +72,8 @@ describe('stats', () => {
   it('decrease when history is reclaimed', () => {
     const { store, put } = open({ keep: { batches: 2 } });
     for (let i = 0; i < 50; i++) put(i % 5, `q${i}`);
-    const { floor, log, tables: counted } = store.stats();
-    expect([floor, log.batches, counted.tasks.past]).toEqual([49, 2, 2]);
+    const { retainedFrom, log, tables: counted } = store.stats();
+    expect([retainedFrom, log.batches, counted.tasks.past]).toEqual([49, 2, 2]);
     expect(counted.tasks.indexes.byQueue.past).toBeLessThan(50);
   });
 

@@ -76,7 +76,7 @@ it('resumes with batches that the shared log has retained, although they are not
   const b = await open();
   for (const name of ['y', 'z', 'w']) await put(b, name);
   await b.store.saveSnapshot();
-  expect(b.store.floor).toBe(3);
+  expect(b.store.head - b.store.stats().log.batches + 1).toBe(3);
   for (const options of [COPY, BROKER])
     await subscribe(b.store, options).gets('2: insert y', '3: insert z', '4: insert w');
 });

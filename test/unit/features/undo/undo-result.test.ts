@@ -33,7 +33,7 @@ describe.each([
     await save('bo', '');
     await store.undo(await save('ada', 'late', { id: 'request' }));
     expect(ids()).toEqual(['bo']);
-    await store.undo(store.batch(2));
+    await store.undo(await store.batch(2));
     expect(ids()).toEqual([]);
   });
 

@@ -70,7 +70,7 @@ describe('an upgrade of a log', () => {
     expect([...store.now().customers.scan()]).toEqual(expected);
     expect([...store.now().addresses.scan()]).toEqual(IDS.map((id) => ({ customer: id, street: `street of ${id}` })));
     expect(store.head).toBe(6);
-    expect(store.batch(6).meta).toEqual({ upgrade: 'addresses' });
+    expect((await store.batch(6)).meta).toEqual({ upgrade: 'addresses' });
     await store.saveSnapshot();
     await store.close();
     expect(await reopen(medium, { tables, upgrades: [one] })).toBe(6);

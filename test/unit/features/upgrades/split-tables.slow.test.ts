@@ -29,13 +29,13 @@ async function warningsOf(read: Read, release: Release = newer) {
 describe('a table that an upgrade has split', () => {
   it.each<[string, Read]>([
     ['readAt', rowAt(1)],
-    ['asOf', (store) => store.asOf(1)['customers']!.size],
+    ['asOf', async (store) => (await store.asOf(1))['customers']!.size],
     ['history', (store) => store.history('customers', 'ada')],
     ['diff', (store) => store.diff(0, 1)],
     ['a diff across the upgrade', (store) => store.diff(1, 3)],
     ['batch', (store) => store.batch(1)],
     ['follow', (store) => store.follow({ from: 1 }).next()],
-    ['firstWhereAsync', (store) => store.firstWhereAsync((db) => db['customers']!.size > 0)],
+    ['firstWhere', (store) => store.firstWhere((db) => db['customers']!.size > 0)],
   ])('warns if %s shows it before the upgrade', async (_, read) => {
     expect((await warningsOf(read)).warnings).toMatchObject([
       { reason: 'TableSplit', table: 'customers', offset: 1, message: expect.stringContaining('lack street') },

@@ -60,7 +60,7 @@ describe('a machine with a folder', () => {
     const { fsm, close } = await open();
     const calls = disk.calls.length;
     for (let index = 1; index <= 9; index++) putOrder(fsm, index, 'a');
-    expect([disk.calls.length, fsm.store.batch(1).offset]).toEqual([calls, 1]);
+    expect([disk.calls.length, (await fsm.store.batch(1)).offset]).toEqual([calls, 1]);
     await close();
   });
 
@@ -82,7 +82,7 @@ describe('a machine with a folder', () => {
     expect([store.lineage, fsm.appliedIndex, fsm.offsetOf(3), fsm.indexOf(1)]).toEqual(['cluster', 12, 1, 2]);
     expect(await firstValueFrom(store.changes({ from: 0 }).pipe(take(6), toArray()))).toHaveLength(6);
     expect((await store.follow({ from: 2 }).next()).value).toMatchObject({ offset: 2 });
-    expect([...store.history('orders', 'a')]).toHaveLength(6);
+    expect([...(await store.history('orders', 'a'))]).toHaveLength(6);
     expect(await firstValueFrom(timeline(store, customerIn, { from: 1 }))).toMatchObject({ value: '<1>' });
     const fork = await (store as Store<Tables>).fork({ at: 2 });
     expect(fork.read(customerIn)).toBe('<2>');
@@ -163,8 +163,8 @@ describe('a machine with a folder', () => {
       await new Promise(setImmediate);
     }
     await close();
-    expect(fsm.store.floor).toBeGreaterThan(1);
-    expect(fsm.store.floor).toBeLessThanOrEqual(10);
+    expect(fsm.store.retainedFrom).toBeGreaterThan(1);
+    expect(fsm.store.retainedFrom).toBeLessThanOrEqual(10);
   });
 
   it('refuses a stale projection, and appends nothing', async () => {
@@ -190,7 +190,7 @@ describe('a snapshot from elsewhere', () => {
     putOrder(first.fsm, 9, 'c');
     await first.close();
     const { fsm, close } = await open(options);
-    expect([fsm.store.lineage, fsm.store.floor, fsm.indexOf(5), fsm.offsetOf(6)]).toEqual(['other', 6, 5, 5]);
+    expect([fsm.store.lineage, fsm.store.retainedFrom, fsm.indexOf(5), fsm.offsetOf(6)]).toEqual(['other', 6, 5, 5]);
     expect([fsm.stateHash(), filesWith(disk, '<1>')]).toEqual([first.fsm.stateHash(), []]);
     await close();
   });
@@ -203,7 +203,7 @@ describe('a snapshot from elsewhere', () => {
     expect(await newestSnapshot(log)).toEqual(snapshot.bytes);
     for (const isCopy of [true, false]) {
       const { fsm, close } = await folder(disk, { isCopy }).open();
-      expect([fsm.store.lineage, fsm.store.head, fsm.store.floor]).toEqual(['other', offset, offset + 1]);
+      expect([fsm.store.lineage, fsm.store.head, fsm.store.retainedFrom]).toEqual(['other', offset, offset + 1]);
       await close();
     }
   });
@@ -224,7 +224,7 @@ describe('a converted state', () => {
     await expect(saveConverted(log, { ...snapshot, offset: 2 })).rejects.toMatchObject({ code: 'OffsetInvalid' });
     await saveConverted(log, snapshot);
     const { fsm, close } = await open(next);
-    using view = fsm.store.asOf(2);
+    using view = await fsm.store.asOf(2);
     expect(rowsIn(view, 'orders')).toMatchObject([{ customer: 'ada' }, { customer: 'ada' }]);
     await close();
   });
@@ -253,7 +253,7 @@ describe('deleteHistory', () => {
     await deleteHistory(4);
     expect([...filesWith(disk, '<1>'), ...filesWith(disk, '<2>')]).toEqual([]);
     await expect(follower.next()).rejects.toMatchObject({ code: 'OffsetCompacted' });
-    expect(() => fsm.store.asOf(2)).toThrow(expect.objectContaining({ code: 'OffsetCompacted' }));
+    await expect(fsm.store.asOf(2)).rejects.toThrow(expect.objectContaining({ code: 'OffsetCompacted' }));
     expect(await readAt(fsm.store, 3, customerIn)).toBe('<3>');
     await deleteHistory(7);
     expect(filesWith(disk, '<5>')).toEqual([]);

@@ -204,10 +204,10 @@ describe('an async iterator', () => {
     const [loose, held] = [store.follow({ from: 1 }), store.follow({ from: 1, hold: true })];
     expect((await loose.next()).value).toMatchObject({ offset: 1 });
     fill(4);
-    expect([store.floor, store.holders().length]).toEqual([1, 1]);
+    expect([store.retainedFrom, store.holders().length]).toEqual([1, 1]);
     for (const offset of range(1, 6)) expect((await held.next()).value).toMatchObject({ offset });
     fill(1);
-    expect(store.floor).toBe(6);
+    expect(store.retainedFrom).toBe(6);
     await expect(loose.next()).rejects.toMatchObject({ code: 'OffsetCompacted', requested: 2, floor: 6 });
     expect((await loose.next()).done).toBe(true);
     expect((await held.next()).value).toMatchObject({ offset: 7 });

@@ -110,7 +110,7 @@ describe('resuming', () => {
   ])('from an offset %s fails instead of skipping batches', async (_what, from, code) => {
     const { store, fill } = open({ keep: { batches: 2 } });
     fill(6);
-    expect([store.floor, collect(store.changes({ from })), collect(store.changes({ from: 5 }))]).toEqual([
+    expect([store.retainedFrom, collect(store.changes({ from })), collect(store.changes({ from: 5 }))]).toEqual([
       5,
       [code],
       [5, 6],

@@ -157,7 +157,8 @@ describe('a projection whose dependencies have changed', () => {
     for (let n = 0; n < 2; n++) {
       await using store = await openStore({ ...after, retain: 'all', log });
       expect([store.head, rowsOf(store)]).toMatchObject([2, rows]);
-      expect(errorOf(() => store.asOf(1).result).code).toBe('ProjectionStale');
+      using past = await store.asOf(1);
+      expect(errorOf(() => past.result).code).toBe('ProjectionStale');
       store.check();
       await store.saveSnapshot();
     }
@@ -179,7 +180,7 @@ describe('a projection whose dependencies have changed', () => {
   it('keeps its past if a changed callback gives the same rows', async () => {
     const log = await writtenLog(program(totals()));
     await using store = await openStore({ retain: 'all', ...program(totals({ where: () => true })), log });
-    expect([store.head, store.asOf(1).result.get('x')?.n]).toEqual([2, 5]);
+    expect([store.head, (await store.asOf(1)).result.get('x')?.n]).toEqual([2, 5]);
   });
 
   it("folds old rows with a field's original default, even if a later release changes it", async () => {
@@ -211,9 +212,10 @@ describe('a projection whose dependencies have changed', () => {
     expect(errorOf(() => reader.now().result)).toMatchObject(stale);
     for (let n = 0; n < 2; n++) {
       await using store = await openStore(options);
-      expect(errorOf(() => store.asOf(1).result)).toMatchObject(stale);
-      expect(store.asOf(2).result.get('x')?.n).toBe(500);
-      expect(store.batch(2).sequences).toMatchObject({ 'memoir.dependency.since.result': 2 });
+      using past = await store.asOf(1);
+      expect(errorOf(() => past.result)).toMatchObject(stale);
+      expect((await store.asOf(2)).result.get('x')?.n).toBe(500);
+      expect((await store.batch(2)).sequences).toMatchObject({ 'memoir.dependency.since.result': 2 });
     }
     await reader.waitFor(2);
     expect(rowsOf(reader)).toMatchObject([{ n: 500 }]);

@@ -88,7 +88,7 @@ describe('a projection that reads another', () => {
   it('is rebuilt in the same batch as its source, and not again at the next start', async () => {
     const { open, warnings } = await auction();
     const store = await open(chain(prices(2)));
-    expect(store.batch(5).changes.map(({ table, after }) => `${table} ${after?.n}`)).toEqual([
+    expect((await store.batch(5)).changes.map(({ table, after }) => `${table} ${after?.n}`)).toEqual([
       'prices 40',
       'bids 64',
       'audit 86',
@@ -107,7 +107,7 @@ describe('a projection that reads another', () => {
   it('keeps its rows with a warning if its rebuild fails, while other dependents are rebuilt', async () => {
     const { open, warnings } = await auction([...chain(), picky(40)]);
     const store = await open([...chain(prices(2)), picky(40)]);
-    expect(store.batch(5).changes.map(({ table }) => table)).toEqual(['prices', 'bids', 'audit']);
+    expect((await store.batch(5)).changes.map(({ table }) => table)).toEqual(['prices', 'bids', 'audit']);
     expect(warnings).toEqual(['ReaderNotRebuilt picky', 'CheckSkipped picky']);
     expect(store.check({ report: true }).skipped).toMatchObject([{ name: 'picky', reason: 'Stale' }]);
   });
@@ -212,7 +212,7 @@ describe('a background projection of a stored one', () => {
     const seen: unknown[] = [];
     report.changes().subscribe(({ changes }) => seen.push(changes.find(({ table }) => table === 'bids')?.after?.n));
     await report.waitFor((await store.rebuild(prices(2))).offset);
-    expect([seen, report.asOf(2).bids.get('lamp')?.n]).toEqual([[64], 12]);
+    expect([seen, (await report.asOf(2)).bids.get('lamp')?.n]).toEqual([[64], 12]);
   });
 
   it('waits for the online build of its source, instead of failing for the missing rows', async () => {
@@ -224,7 +224,9 @@ describe('a background projection of a stored one', () => {
     await Promise.all([bid, store.waitForRebuilds()]);
     await report.waitFor(store.head);
     expect([report.now().picky.get('lamp')?.n, report.parked, warnings]).toEqual([20, [], []]);
-    expect(() => report.asOf(5).picky.size).toThrow(expect.objectContaining({ code: 'ProjectionStale' }));
+    await expect(async () => (await report.asOf(5)).picky.size).rejects.toThrow(
+      expect.objectContaining({ code: 'ProjectionStale' }),
+    );
   });
 
   it('stops if it cannot fold the rows of the rebuilt source, unless it may park batches', async () => {

@@ -106,8 +106,8 @@ it('a reader of two changed projections is built with the second one', async () 
   const both = projection({ name: 'both', from: 'rows', sources, tables: { both: amounts }, on });
   const { open, kept } = await written([names(1), both]);
   const store = await open([wealth(2), total(), names(2), both]);
-  const readersIn = (offset: number) => backfillsIn(store.batch(offset).sequences);
-  expect([readersIn(2), readersIn(3), kept()]).toEqual([['total'], ['both'], []]);
+  const readersIn = async (offset: number) => backfillsIn((await store.batch(offset)).sequences);
+  expect([await readersIn(2), await readersIn(3), kept()]).toEqual([['total'], ['both'], []]);
 });
 
 it('a kept reader is reported even if the rebuild changes neither the version nor a row', async () => {

@@ -222,9 +222,9 @@ describe('projections of a store on a log', () => {
     await store.close();
 
     const changed = await openWith(medium, [debts(), totals(2, 100), paid()]);
-    expect(changed.batch(10)).toMatchObject({ meta: { projection: 'totals', version: 2 } });
+    expect(await changed.batch(10)).toMatchObject({ meta: { projection: 'totals', version: 2 } });
     expect(changed.now().totals.get('ada')?.cents).toBe(1000);
-    expect(changed.asOf(9).totals.get('ada')?.cents).toBe(10);
+    expect((await changed.asOf(9)).totals.get('ada')?.cents).toBe(10);
     await changed.close();
     const reopened = await openWith(medium, [debts(), totals(2, 100), paid()]);
     expect(reopened.head).toBe(10);

@@ -21,14 +21,17 @@ const copies = (version = 1) =>
 
 type Copying = Pick<ReturnType<typeof createStore<typeof tables>>, 'history' | 'diff'>;
 
-/** The offsets and values that a read returns, or the reason or code of its error. */
-function shown(read: () => readonly { offset?: number; table?: string; after?: { n: number } | undefined }[]): string {
+type Shown = readonly { offset?: number; table?: string; after?: { n: number } | undefined }[];
+
+/** The offsets and values that a read returns, or the reason or code of its error. Only a command gets it at once. */
+function shown(read: () => Shown | Promise<Shown>): string | Promise<string> {
+  const textOf = (changes: Shown) => changes.map((one) => `${one.offset ?? one.table}:${one.after?.n}`).join(' ');
+  const codeOf = (error: unknown) => (error as MemoirError).reason ?? (error as MemoirError).code;
   try {
-    return read()
-      .map((change) => `${change.offset ?? change.table}:${change.after?.n}`)
-      .join(' ');
+    const changes = read();
+    return changes instanceof Promise ? changes.then(textOf, codeOf) : textOf(changes);
   } catch (error) {
-    return (error as MemoirError).reason ?? (error as MemoirError).code;
+    return codeOf(error);
   }
 }
 
@@ -76,7 +79,7 @@ describe('for a projection that was stale', () => {
         "unchanged": "2:2 5:5",
       }
     `);
-    expect([history(store, 'a'), history(store, 'b')]).toEqual(['ProjectionStale', 'ProjectionStale']);
+    expect([await history(store, 'a'), await history(store, 'b')]).toEqual(['ProjectionStale', 'ProjectionStale']);
   });
 
   it('a diff has the recorded changes', async () => {
@@ -88,7 +91,7 @@ describe('for a projection that was stale', () => {
         "copies:30",
       ]
     `);
-    expect(reads()).toEqual(['ProjectionStale', 'ProjectionStale']);
+    expect(await Array.fromAsync(reads())).toEqual(['ProjectionStale', 'ProjectionStale']);
   });
 
   it('a table that did not exist yet does not count as stale', async () => {
@@ -100,7 +103,7 @@ describe('for a projection that was stale', () => {
         "",
       ]
     `);
-    expect(reads()).toEqual(['ProjectionStale', 'ProjectionStale']);
+    expect(await Array.fromAsync(reads())).toEqual(['ProjectionStale', 'ProjectionStale']);
   });
 });
 
@@ -126,7 +129,7 @@ describe('for a past that cannot be recomputed', () => {
         "NotRecomputable",
       ]
     `);
-    expect(reads()).toEqual(['OffsetCompacted', 'NotRecomputable']);
+    expect(await Array.fromAsync(reads())).toEqual(['OffsetCompacted', 'NotRecomputable']);
   });
 
   it('a diff leaves the table out', async () => {
@@ -138,6 +141,6 @@ describe('for a past that cannot be recomputed', () => {
         "notes:2",
       ]
     `);
-    expect(reads()).toEqual(['NotRecomputable', 'NotRecomputable']);
+    expect(await Array.fromAsync(reads())).toEqual(['NotRecomputable', 'NotRecomputable']);
   });
 });

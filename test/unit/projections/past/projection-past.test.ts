@@ -73,12 +73,12 @@ describe('the source of a table at an offset', () => {
     await using store = await open(await writtenBy('first'), 'first', ALL_IN_MEMORY);
     const past = pastOf(store);
     const refusal = new MemoirError('ProjectionStale', 'restricted');
-    using earlier = store.asOf(1);
+    using earlier = await store.asOf(1);
     past.restrict((check) => (table, offset) => {
       check(table, offset);
       if (offset === 1) throw refusal;
     });
-    using later = store.asOf(1);
+    using later = await store.asOf(1);
     expect(past.sourceOf(1, 'copy')).toBe(refusal);
     expect(past.sourceOf(2, 'copy')).toBe('memory');
     expect([copyIn(earlier), copyIn(later)]).toEqual([[{ id: 0, n: 0 }], REFUSED]);

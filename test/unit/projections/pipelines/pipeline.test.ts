@@ -150,7 +150,7 @@ describe.each(['development', 'production'] as const)('a pipeline in %s', (mode)
     const snapshot = await readSnapshot(await (await store.project(totalsOf(pipe))).snapshot().toBytes());
     pay('ada', 4);
     const resumed = await store.project(totalsOf(pipe), { snapshot });
-    expect([resumed.now().totals.get('ada')?.sum, resumed.floor]).toEqual([7, 2]);
+    expect([resumed.now().totals.get('ada')?.sum, resumed.retainedFrom]).toEqual([7, 2]);
     expect(() => resumed.check()).not.toThrow();
   });
 });

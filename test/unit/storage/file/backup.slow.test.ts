@@ -70,7 +70,7 @@ describe('backup', () => {
     await fileLog({ dir: join(root, 'restored') }).restore(join(root, 'backup'));
     const restored = await open('restored');
     expect(restored.now().tasks.size).toBe(head);
-    expect(restored.asOf(10).tasks.size).toBe(10);
+    expect((await restored.asOf(10)).tasks.size).toBe(10);
     expect(restored.lineage).not.toBe(store.lineage);
     await restored.close();
   });

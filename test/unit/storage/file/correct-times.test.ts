@@ -40,7 +40,7 @@ describe('a repair with the option latest', () => {
   it.each([avro, json])('gives future-dated batches the time `latest`, with rows as $name', async (codec) => {
     const log = fileLog({ dir, codec, segmentBytes: 3000 });
     const before = await write(log);
-    expect(before.batch(30).at).toBe(9e12);
+    expect((await before.batch(30)).at).toBe(9e12);
     const { after, aside } = await log.repair({ latest: new Date(40_000) });
     expect(after).toMatchObject({ isWhole: true, isClean: true, head: 30, floor: 1 });
 
@@ -48,7 +48,7 @@ describe('a repair with the option latest', () => {
     expect(store.lineage).not.toBe(before.lineage);
     for (let offset = 1; offset <= 30; offset++) {
       const at = offset <= 10 ? 1000 * offset : 40_000;
-      expect(store.batch(offset)).toEqual({ ...before.batch(offset), at });
+      expect(await store.batch(offset)).toEqual({ ...(await before.batch(offset)), at });
     }
     expect(await store.transact(() => undefined, { id: 'id 14' })).toMatchObject({ repeated: true, offset: 14 });
     expect(await store.transact((tx) => tx.items.delete(1))).toMatchObject({ at: 50_000 });
@@ -77,7 +77,7 @@ describe('a repair with the option latest', () => {
       cpSync(dir, folder, { recursive: true, filter: (path) => !/lock|aside/.test(path) });
       for (const name of names.slice(0, moved)) renameSync(join(folder, name), join(copy, name));
       const store = await openStore({ tables, events, log: fileLog({ dir: copy, isCopy: false }) });
-      expect(store.batch(30)).toEqual({ ...before.batch(30), at: isCommitted ? 40_000 : 9e12 });
+      expect(await store.batch(30)).toEqual({ ...(await before.batch(30)), at: isCommitted ? 40_000 : 9e12 });
       store.check();
       await store.close();
       expect(readdirSync(copy).filter((name) => name.startsWith('replace'))).toEqual([]);

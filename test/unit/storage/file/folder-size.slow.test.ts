@@ -45,8 +45,8 @@ describe('a new folder', () => {
       await using reopened = await openStore({ tables, keep, retain: keep, log: log() });
       expect([reopened.head, reopened.now().items.size]).toEqual([writes, rows]);
       // Only whole files are deleted.
-      expect(reopened.floor).toBeGreaterThan(writes / 2);
-      expect(reopened.floor).toBeLessThanOrEqual(writes - keep.batches + 1);
+      expect(reopened.retainedFrom).toBeGreaterThan(writes / 2);
+      expect(reopened.retainedFrom).toBeLessThanOrEqual(writes - keep.batches + 1);
     },
   );
 });

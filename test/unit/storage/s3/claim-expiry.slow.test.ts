@@ -83,7 +83,7 @@ describe('a claim that is not renewed', () => {
     const before = store.head;
     store.changes().subscribe({ next: () => (program.time.elapsed += VALID_MS), error() {} });
     await expect(store.erase({ table: 'notes', key: 1 })).rejects.toMatchObject(UNKNOWN);
-    expect([program.ids, store.asOf(before).notes.has(1)]).toEqual([[], false]);
+    expect([program.ids, (await store.asOf(before)).notes.has(1)]).toEqual([[], false]);
   });
 
   it('stops a synchronous store, also in the middle of a write', async () => {

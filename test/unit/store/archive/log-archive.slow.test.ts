@@ -37,21 +37,20 @@ const total = projection({
 const sumUpTo = (n: number) => (n * (n + 1)) / 2;
 
 describe('a stream that begins in the window of a store that was opened again', () => {
-  it('gets its batches at once, although they were not loaded', async () => {
+  it('gets its batches after `subscribe` has returned, like one that begins before the window', async () => {
     const store = await (await new LedgerFolder().write(300)).open(SMALL);
     const [inWindow, older]: [number[], number[]] = [[], []];
     store.changes({ from: 291 }).subscribe(({ offset }) => inWindow.push(offset));
-    store.changes({ from: 290 }).subscribe({ next: ({ offset }) => older.push(offset), error: () => undefined });
-    expect([store.stats().log.batches, inWindow.length, older.length]).toEqual([0, 10, 0]);
+    store.changes({ from: 290 }).subscribe(({ offset }) => older.push(offset));
+    expect([store.stats().log.batches, inWindow.length, older.length]).toEqual([0, 0, 0]);
+    await expect.poll(() => [inWindow.length, older.length]).toEqual([10, 11]);
   });
 
-  it('gets the batches that remain when the store is closed', async () => {
+  it('fails, and names the batch to resume at, if the store is closed before it has read the folder', async () => {
     const store = await (await new LedgerFolder().write(300)).open();
     const batches = store.follow({ from: 1 });
     await store.close();
-    const offsets = [];
-    for await (const { offset } of batches) offsets.push(offset);
-    expect(offsets).toEqual(Array.from({ length: 300 }, (_, i) => i + 1));
+    await expect(batches.next()).rejects.toMatchObject({ code: 'StoreClosed', offset: 1 });
   });
 });
 
@@ -59,13 +58,12 @@ describe('history reads without `from`', () => {
   it('reach back to the first batch, whatever `keep` is', async () => {
     const folder = await new LedgerFolder().write(300);
     const store = await folder.open(SMALL);
-    const first = (steps: ReturnType<Ledger['steps']>) => Array.from(steps, ({ batch }) => batch.offset)[0];
+    const first = async (steps: ReturnType<Ledger['steps']>) =>
+      (await Array.fromAsync(steps, ({ batch }) => batch.offset))[0];
     const hasRow = (db: View<typeof tables>) => db.accounts.has(3);
-    expect([first(store.steps()), first(store.steps({ to: 20 })), store.firstWhere(hasRow)?.offset]).toEqual([1, 1, 3]);
-    expect((await store.stepsAsync()[Symbol.asyncIterator]().next()).value?.batch.offset).toBe(1);
-    expect((await store.firstWhereAsync(hasRow))?.offset).toBe(3);
-    expect((await store.firstWhere(hasRow, { from: 'log' }))?.offset).toBe(3);
-    expect(store.history('accounts', 3)).toHaveLength(30);
+    expect([await first(store.steps()), await first(store.steps({ to: 20 }))]).toEqual([1, 1]);
+    expect((await store.firstWhere(hasRow))?.offset).toBe(3);
+    expect(await store.history('accounts', 3)).toHaveLength(30);
   });
 
   it('undoStacks covers only the window, unless `from` is given', async () => {
@@ -84,11 +82,11 @@ describe('history reads without `from`', () => {
 
 describe('reads in time slices', () => {
   const calls = (store: Ledger, signal: AbortSignal) => [
-    store.asOfAsync(120, { signal }),
-    store.historyAsync('accounts', 3, { signal }),
-    store.diffAsync(0, 250, { signal }),
-    store.firstWhereAsync(() => false, { signal }),
-    store.stepsAsync({ signal })[Symbol.asyncIterator]().next(),
+    store.asOf(120, { signal }),
+    store.history('accounts', 3, { signal }),
+    store.diff(0, 250, { signal }),
+    store.firstWhere(() => false, { signal }),
+    store.steps({ signal })[Symbol.asyncIterator]().next(),
   ];
   const codes = async (started: readonly Promise<unknown>[]) =>
     (await Promise.allSettled(started)).map((one) => one.status === 'rejected' && (one.reason as MemoirError).code);
@@ -105,29 +103,29 @@ describe('reads in time slices', () => {
     expect(await codes(started)).toEqual(started.map(() => 'WaitAborted'));
     expect(store.holders()).toEqual([]);
     const { signal } = controller;
-    expect(await codes([store.streamAsync('account-1', { signal })])).toEqual(['WaitAborted']);
+    expect(await codes([Array.fromAsync(store.stream('account-1').read({ signal }))])).toEqual(['WaitAborted']);
   });
 
   it('never give batches of another log after a restore', async () => {
     const store = await (await new LedgerFolder().write(300)).open();
-    const steps = store.stepsAsync()[Symbol.asyncIterator]();
+    const steps = store.steps()[Symbol.asyncIterator]();
     await steps.next();
     const other = await (await new LedgerFolder().write(20)).open();
     await store.restore(await other.snapshot().toBytes());
     await fill(store, 100);
     await expect(steps.next()).rejects.toMatchObject({ code: 'LineageChanged' });
-    expect([store.floor, store.history('accounts', 3, { from: 21 }).length]).toEqual([21, 8]);
+    expect([store.retainedFrom, (await store.history('accounts', 3, { from: 21 })).length]).toEqual([21, 8]);
   });
 
   it('go on without the values that an erasure removes meanwhile', async () => {
     const store = await (await new LedgerFolder().write(300, {}, false)).open(SMALL);
     const seen: boolean[] = [];
-    for await (const { batch, view } of store.stepsAsync({ from: 10, to: 40 })) {
+    for await (const { batch, view } of store.steps({ from: 10, to: 40 })) {
       seen.push(view.accounts.has(3));
       if (batch.offset === 20) await eraseAsAdvised(store, { table: 'accounts', key: 3 });
     }
     expect(seen.lastIndexOf(true)).toBe(10);
-    expect(await store.historyAsync('accounts', 3)).toEqual([]);
+    expect(await store.history('accounts', 3)).toEqual([]);
   });
 });
 
@@ -146,7 +144,7 @@ describe('an event stream that is being read', () => {
     );
     await fill(store, 30);
     const actors = [];
-    for (const { meta } of store.stream('payments').read()) {
+    for await (const { meta } of store.stream('payments').read()) {
       if (actors.push(meta.actor) === 1)
         await eraseAsAdvised(store, { table: 'accounts', key: 77 }, { texts: ['Ada Lovelace'] });
     }
@@ -173,10 +171,10 @@ describe('batches that the definitions cannot read', () => {
       tables: { accounts },
       migrate: { accounts: { 2: refuse } },
     });
-    expect(store.asOf(101).accounts.get(4)?.cents).toBe('94');
-    expect(store.history('accounts', 3, { from: 101 })).toHaveLength(1);
+    expect((await store.asOf(101)).accounts.get(4)?.cents).toBe('94');
+    expect(await store.history('accounts', 3, { from: 101 })).toHaveLength(1);
     for (const read of [() => store.asOf(50), () => store.batch(50), () => store.history('accounts', 3)])
-      expect(read).toThrow(expect.objectContaining({ code: 'SchemaIncompatible' }));
+      await expect(read()).rejects.toMatchObject({ code: 'SchemaIncompatible' });
     expect(folder.errors).toEqual([]);
   });
 });
@@ -187,9 +185,9 @@ describe('a projection', () => {
     await folder.write(400, { projections: [total] });
     const options = { projections: [total], projectionPast: 'recorded', ...SMALL };
     const store = await folder.open<typeof tables & typeof total.tables>(options);
-    expect(store.asOf(201).totals.get(0)?.cents).toBe(sumUpTo(200));
-    expect(() => store.asOf(200).totals).toThrow('read it at offset 201 or later');
-    expect(store.asOf(200).accounts.size).toBe(10);
+    expect((await store.asOf(201)).totals.get(0)?.cents).toBe(sumUpTo(200));
+    await expect(async () => (await store.asOf(200)).totals).rejects.toThrow('read it at offset 201 or later');
+    expect((await store.asOf(200)).accounts.size).toBe(10);
   });
 
   it('follows a read-only store from the first batch', async () => {
@@ -215,19 +213,15 @@ describe('a log that processes share', () => {
     return store;
   };
 
-  it('needs async methods to read batches before the window; the sync ones throw AsyncReadNeeded', async () => {
+  it('reads the batches before the window', async () => {
     const store = await filled();
-    expect([store.floor, store.retainedFrom]).toEqual([191, 1]);
-    const needsAsync = expect.objectContaining({ code: 'OffsetCompacted', reason: 'AsyncReadNeeded' });
-    for (const read of [() => store.asOf(5), () => store.diff(5, 9), () => store.history('accounts', 3, { from: 1 })])
-      expect(read).toThrow(needsAsync);
-    expect(() => store.stream('account-3').read()).toThrow('Use `transactAsync` or `streamAsync`');
-    expect((await store.asOfAsync(55)).accounts.get(5)?.cents).toBe(55);
-    expect((await store.asOfAsync(new Date(0))).offset).toBe(0);
-    expect(await store.diffAsync(5, 9)).toHaveLength(4);
-    expect(await store.historyAsync('accounts', 3)).toHaveLength(20);
-    expect((await store.firstWhereAsync((db) => db.accounts.has(3)))?.offset).toBe(3);
-    expect([...(await store.streamAsync('account-3')).read()]).toHaveLength(20);
+    expect([store.stats().log.batches, store.retainedFrom]).toEqual([10, 1]);
+    expect((await store.asOf(55)).accounts.get(5)?.cents).toBe(55);
+    expect((await store.asOf(new Date(0))).offset).toBe(0);
+    expect(await store.diff(5, 9)).toHaveLength(4);
+    expect(await store.history('accounts', 3)).toHaveLength(20);
+    expect((await store.firstWhere((db) => db.accounts.has(3)))?.offset).toBe(3);
+    expect(await Array.fromAsync(store.stream('account-3').read())).toHaveLength(20);
     expect((await store.follow({ from: 1 }).next()).value?.offset).toBe(1);
     const totals = await store.project(total);
     expect(totals.now().totals.get(0)?.cents).toBe(sumUpTo(200));
@@ -237,7 +231,7 @@ describe('a log that processes share', () => {
     const store = await filled();
     const decide = (tx: Pick<Transaction<typeof tables, typeof events>, 'emit' | 'stream'>) =>
       decideOn(tx, 'account-3', payments, undefined).state;
-    await expect(store.transact(decide)).rejects.toMatchObject({ reason: 'AsyncReadNeeded' });
+    await expect(store.transact(decide)).rejects.toMatchObject({ code: 'OffsetCompacted' });
     expect((await store.transactAsync(decide, { retry: { times: 0 } })).result).toBe(21);
     const { offset } = await store.transact((tx) => tx.accounts.put({ id: 77, cents: 1 }));
     await fill(store, 300);

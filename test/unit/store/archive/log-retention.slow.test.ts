@@ -17,7 +17,7 @@ describe('a new folder', () => {
   it('retains all batches, and records that policy in every segment', async () => {
     const folder = await new LedgerFolder().write(400, { keep: { batches: 10 }, retain: 'all' });
     const store = await folder.open();
-    expect([store.floor, store.retainedFrom, store.batch(1).offset]).toEqual([1, 1, 1]);
+    expect([store.retainedFrom, (await store.batch(1)).offset]).toEqual([1, 1]);
     expect(folder.files('log').length).toBeGreaterThan(5);
     expect(folder.files('log').filter((path) => !isMarked(folder, path))).toEqual([]);
     expect(store.stats().stored).toEqual({ from: 1, bytes: bytesOf(folder, folder.files('log')) });
@@ -28,8 +28,8 @@ describe('a new folder', () => {
     const store = await folder.open();
     expect(store.stats().log.batches).toBe(0);
     expect(store.lastBatch()?.offset).toBe(400);
-    const id = store.batch(7).id!;
-    expect(store.batchOf(id)?.offset).toBe(7);
+    const id = (await store.batch(7)).id!;
+    expect((await store.batchOf(id))?.offset).toBe(7);
     expect(await store.transact(() => {}, { id })).toMatchObject({ offset: 7, repeated: true });
   });
 
@@ -43,19 +43,19 @@ describe('a new folder', () => {
     }
     await store.saveSnapshot();
     // Whole files are deleted, and what is left can be read.
-    const { floor } = store;
+    const { retainedFrom: floor } = store;
     expect(floor).toBeGreaterThan(330);
     // The batch that crosses a limit of bytes may go, too.
     if ('bytes' in retain)
       expect(store.stats().stored!.bytes! / retain.bytes).toSatisfy((share: number) => share > 0.99 && share < 1.2);
     else expect(floor).toBeLessThanOrEqual(401);
-    expect(store.asOf(floor - 1).accounts.get((floor - 1) % 10)?.cents).toBe(floor - 1);
-    expect(() => store.history('accounts', 1, { from: 1 })).toThrow(expect.objectContaining({ floor }));
-    expect(() => store.asOf(new Date(1000))).toThrow(expect.objectContaining({ code: 'OffsetCompacted' }));
+    expect((await store.asOf(floor - 1)).accounts.get((floor - 1) % 10)?.cents).toBe(floor - 1);
+    await expect(store.history('accounts', 1, { from: 1 })).rejects.toThrow(expect.objectContaining({ floor }));
+    await expect(store.asOf(new Date(1000))).rejects.toThrow(expect.objectContaining({ code: 'OffsetCompacted' }));
     const stream = store.stream('account-0');
-    expect(stream.floor).toBe(Math.ceil(floor / 10));
-    expect([...stream.read({ from: stream.floor })]).toHaveLength(61 - stream.floor);
-    expect(() => stream.read()).toThrow(`the oldest readable one is ${stream.floor}`);
+    expect(await stream.floor).toBe(Math.ceil(floor / 10));
+    expect(await Array.fromAsync(stream.read({ from: await stream.floor }))).toHaveLength(61 - (await stream.floor));
+    await expect(Array.fromAsync(stream.read())).rejects.toThrow(`the oldest readable one is ${await stream.floor}`);
   });
 
   it('deletes what `compact` has released, but not what a follower holds', async () => {
@@ -64,11 +64,11 @@ describe('a new folder', () => {
     const follower = store.follow({ from: 100, hold: true });
     store.compact(300);
     await store.saveSnapshot();
-    expect(store.floor).toBe(100);
+    expect(store.retainedFrom).toBe(100);
     expect((await follower.next()).value?.offset).toBe(100);
     await follower.return!();
-    expect(store.floor).toBe(300);
-    expect(() => store.batch(299)).toThrow('has been removed');
+    expect(store.retainedFrom).toBe(300);
+    await expect(store.batch(299)).rejects.toThrow('has been removed');
     await store.saveSnapshot();
     expect((await folder.plan().follow()).floor).toBeGreaterThan(100);
     await store.close();
@@ -82,7 +82,7 @@ describe('a new folder', () => {
     const store = await folder.open();
     store.compact(300);
     await store.close();
-    expect((await folder.open()).floor).toBeGreaterThan(200);
+    expect((await folder.open()).retainedFrom).toBeGreaterThan(200);
   });
 
   it('keeps no batches in memory for a holding follower', async () => {
@@ -112,8 +112,9 @@ describe('checkpoints', () => {
     const kept = (await store.saveSnapshot(), folder.files('snapshot').slice(0, -2));
     expect(kept.length).toBeGreaterThan(5);
     expect(bytesOf(folder, kept)).toBeLessThanOrEqual(bytesOf(folder, folder.files('log')) / 4);
+    await idle();
     folder.disk.calls.length = 0;
-    expect(store.asOf(700).accounts.get(0)?.cents).toBe(700);
+    expect((await store.asOf(700)).accounts.get(0)?.cents).toBe(700);
     expect(new Set(folder.disk.calls.filter((call) => call.startsWith('read log-'))).size).toBeLessThan(6);
   });
 
@@ -146,7 +147,7 @@ describe('checkpoints', () => {
     }
     await erase();
     expect(offsetsOf(folder.files('snapshot'))).toEqual([10, 20]);
-    expect([store.asOf(1).accounts.size, store.asOf(5).accounts.size]).toEqual([0, 4]);
+    expect([(await store.asOf(1)).accounts.size, (await store.asOf(5)).accounts.size]).toEqual([0, 4]);
   });
 
   it('are passed over and reported if they are damaged', async () => {
@@ -155,7 +156,7 @@ describe('checkpoints', () => {
     const [offset] = offsetsOf([path]) as [number];
     folder.flip(path, -40);
     const store = await folder.open();
-    expect(store.asOf(offset).accounts.get(offset % 10)?.cents).toBe(offset);
+    expect((await store.asOf(offset)).accounts.get(offset % 10)?.cents).toBe(offset);
     await expect.poll(() => folder.disk.paths).toContain(`${path}.aside`);
     expect(folder.errors).toMatchObject([{ code: 'Damaged', message: expect.stringContaining(path) }]);
   });

@@ -74,7 +74,7 @@ describe.each([
     const store = await program.open({ ...KEEP, retain: 'all' });
     await work(store);
     expect(store.stats().log.batches).toBe(5);
-    expect((await store.asOfAsync(3)).accounts.size).toBe(3);
+    expect((await store.asOf(3)).accounts.size).toBe(3);
   });
 
   it('is shortened by `retain`, but not by its record', async () => {
@@ -121,7 +121,7 @@ describe.each([
     const program = create();
     await program.run();
     const reader = await program.open({ ...KEEP, readOnly: true });
-    expect((await reader.asOfAsync(3)).accounts.size).toBe(3);
+    expect((await reader.asOf(3)).accounts.size).toBe(3);
   });
 });
 

@@ -23,11 +23,11 @@ it('goes on from a Date, under its own lineage, and can be forked itself', async
   expect(fork.origin).toEqual({ lineage: store.lineage, offset: 2 });
   expect(fork.lineage).not.toBe(store.lineage);
   expect(fork.undo(2, { compensate: () => undefined })).toMatchObject({ offset: 3, at: 2500 });
-  expect(fork.asOf(new Date(1500)).offset).toBe(1);
+  expect((await fork.asOf(new Date(1500))).offset).toBe(1);
   expect((await fork.fork({ at: 1 })).stateHash()).toBe(store.stateHash(1));
   const cents: unknown[] = [];
   (await fork.fork()).changes({ from: 1 }).subscribe(({ changes }) => cents.push(changes[0]!.after?.cents));
-  expect(cents).toEqual([1, 3, 1]);
+  await expect.poll(() => cents).toEqual([1, 3, 1]);
 });
 
 it('a fork continues id sequences from compacted batches, and survives compaction of its parent', async () => {
@@ -37,7 +37,7 @@ it('a fork continues id sequences from compacted batches, and survives compactio
   expect(fork.transact((tx) => tx.nextId('ada')).result).toBe(4);
   const later = await store.fork();
   store.compact(4);
-  expect([later.floor, later.now().accounts.get('ada')?.cents]).toEqual([4, 6]);
+  expect([later.retainedFrom, later.now().accounts.get('ada')?.cents]).toEqual([4, 6]);
 });
 
 it('fires timers and expires rows only when told the time, and delivers no effects', async () => {
@@ -52,7 +52,8 @@ it('fires timers and expires rows only when told the time, and delivers no effec
     return tx.at;
   }).result;
   expect(await fork.advanceTo(start + 4 * DAY)).toEqual({ fired: 2, parked: 0 });
-  expect([2, 3, 4].map((offset) => (fork.batch(offset).at - start) / DAY)).toEqual([0, 1, 4]);
+  const batches = await Array.fromAsync([2, 3, 4], (offset) => fork.batch(offset));
+  expect(batches.map(({ at }) => (at - start) / DAY)).toEqual([0, 1, 4]);
   expect([fork.now().holds.size, fork.stats().effects[0]?.due]).toEqual([0, 2]);
   await expect(fork.advanceTo(start)).rejects.toThrow('cannot go back');
   await expect(fork.effects.idle()).rejects.toThrow('the effect mails waits');
@@ -83,14 +84,15 @@ it('rehearses a release with a migration, an upgrade and a new projection', asyn
     projectionPast: 'recorded',
     onError,
   });
-  expect(fork.history('accounts', 'ada').map(({ after }) => after?.mills)).toEqual([10, 30]);
+  expect((await fork.history('accounts', 'ada')).map(({ after }) => after?.mills)).toEqual([10, 30]);
   expect([fork.now().owners.size, fork.now().sums.get('all')?.cents]).toEqual([1, 3]);
-  expect(() => fork.asOf(1).sums.size).toThrow('not up to date');
+  await expect(async () => (await fork.asOf(1)).sums.size).rejects.toThrow('not up to date');
   await expect.poll(() => warnings).toMatchObject([{ reason: 'TableSplit', table: 'accounts' }]);
 });
 
 type Parent = ReturnType<typeof threePayments>;
-const erase = (store: Parent) => store.erase({ table: 'accounts', key: 'ada' }, { fields: { owner: 'nobody' } });
+const erase = (store: Pick<Parent, 'erase'>) =>
+  store.erase({ table: 'accounts', key: 'ada' }, { fields: { owner: 'nobody' } });
 
 it.each<[string, (store: Parent) => unknown]>([
   ['erased values', erase],
@@ -104,10 +106,10 @@ it.each<[string, (store: Parent) => unknown]>([
   await end(store);
   expect(() => fork.transact(pay('ada', 1))).toThrow(`because its parent ${cause}`);
   for (const closed of [fork, child]) {
-    for (const read of [() => closed.batch(1), () => closed.history('accounts', 'ada'), () => closed.stream('a')])
-      expect(read).toThrow('the fork is closed');
-    await expect(closed.historyAsync('accounts', 'ada')).rejects.toMatchObject({ code: 'StoreClosed' });
-    await expect(closed.streamAsync('a')).rejects.toMatchObject({ code: 'StoreClosed' });
+    const refusal = { code: 'StoreClosed', message: expect.stringContaining('the fork is closed') };
+    await expect(closed.batch(1)).rejects.toMatchObject(refusal);
+    await expect(closed.history('accounts', 'ada')).rejects.toMatchObject(refusal);
+    expect(() => closed.stream('a')).toThrow(expect.objectContaining(refusal));
     expect(() => closed.now().accounts.get('ada')).toThrow('the fork is closed');
     expect(() => closed.snapshot()).toThrow('the fork is closed');
     expect([closed.retainedFrom, closed.lastBatch()]).toEqual([closed.head + 1, undefined]);

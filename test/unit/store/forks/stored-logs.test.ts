@@ -33,8 +33,8 @@ it.each([
   const fork = await store.fork({ at: 3 });
   expect(fork.stateHash()).toBe(hashes[2]);
   fork.transact(pay('ada', 9));
-  expect((await fork.historyAsync('accounts', 'ada')).map(({ after }) => after?.cents)).toEqual([1, 3, 6, 15]);
-  const events = [...(await fork.streamAsync('ada')).read()];
+  expect((await fork.history('accounts', 'ada')).map(({ after }) => after?.cents)).toEqual([1, 3, 6, 15]);
+  const events = await Array.fromAsync(fork.stream('ada').read());
   expect(events.map(({ data }) => data.cents)).toEqual([1, 2, 3, 9]);
 
   const log = newFolder();
@@ -42,7 +42,7 @@ it.each([
   await expect(fork.save(log)).rejects.toMatchObject({ code: 'LogNotEmpty' });
   await using saved = await openStore({ ...bank, log });
   expect(saved.stateHash()).toBe(fork.stateHash());
-  expect([...saved.stream('ada').read()]).toEqual(events);
+  expect(await Array.fromAsync(saved.stream('ada').read())).toEqual(events);
 });
 
 describe('after a restart', () => {
@@ -123,5 +123,5 @@ it('saving a fork includes the history that its parent still retains', async () 
   const log = newFolder();
   await (await store.fork()).save(log);
   await using saved = await openStore({ ...bank, log });
-  expect([saved.stateHash(), saved.asOf(2).accounts.get('ada')?.cents]).toEqual([store.stateHash(), 3]);
+  expect([saved.stateHash(), (await saved.asOf(2)).accounts.get('ada')?.cents]).toEqual([store.stateHash(), 3]);
 });

@@ -44,7 +44,7 @@ it('opens a folder of 0.8 with all its history, and continues it', async () => {
 
   await using store = await openStore({ ...options, log: logIn(dir) });
   expect([store.lineage, store.head, store.retainedFrom]).toEqual([lineage, 5, 1]);
-  expect((await store.historyAsync('orders', 1, { from: 1 })).map(({ offset }) => offset)).toEqual([1, 4]);
+  expect((await store.history('orders', 1, { from: 1 })).map(({ offset }) => offset)).toEqual([1, 4]);
   expect(await store.transact(() => undefined, { id: 'empty' })).toMatchObject({ repeated: true, offset: 5 });
   await store.transact((tx) => {
     tx.orders.update(2, ({ id }) => ({ id }));

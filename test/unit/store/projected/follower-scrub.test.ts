@@ -199,7 +199,7 @@ describe('a snapshot of a changed fold', () => {
       const { store, options, errors, pay } = await saved(define(1));
       pay('bob', 1);
       using report = await store.project(define(1), options);
-      expect([report.now().totals.get('ada')?.sum, report.floor, errors]).toEqual([5, 3, []]);
+      expect([report.now().totals.get('ada')?.sum, report.retainedFrom, errors]).toEqual([5, 3, []]);
     });
   });
 

@@ -26,9 +26,11 @@ it('computes the history that keep asks for, beyond the window of the store', as
   await expect(centsAt(new Date(49), {})).rejects.toThrow('with a larger `keep`');
 });
 
-it('reaches back to the floor of a shared log, and names readAt for earlier states', async () => {
+it('reaches back over the window of a shared log, and names readAt for earlier states', async () => {
   await using opened = await ledger(newLogs.shared());
   const { store, centsAt } = opened;
   expect(await centsAt(46, { keep: 'all' })).toBe(46);
-  await expect(centsAt(store.floor - 2, { keep: 'all' })).rejects.toThrow('`projections` of `readAt`');
+  await expect(centsAt(store.head - store.stats().log.batches - 1, { keep: 'all' })).rejects.toThrow(
+    '`projections` of `readAt`',
+  );
 });

@@ -68,16 +68,16 @@ describe.each(['pipeline', 'fold'] as const)('a background %s', (kind) => {
     const offsets = await Promise.all([
       readAt(report, day(15), (db) => db.offset),
       readAt(inner, day(15), (db) => db.offset),
-      report.asOfAsync(day(15)).then(({ offset }) => offset),
+      report.asOf(day(15)).then(({ offset }) => offset),
       firstValueFrom(report.changes({ from: day(15) })).then(({ offset }) => offset),
     ]);
     expect(offsets).toEqual([15, 15, 15, 15]);
   });
 
   const openEnded = (report: Awaited<ReturnType<typeof started>>['report']) => [
-    report.historyAsync('users', 'ada', { from: day(1) }).then((all) => all.at(-1)?.offset),
-    report.firstWhereAsync((db) => db.users.get('ada')?.city === 'Bath').then((found) => found?.offset),
-    lastValueFrom(from(report.stepsAsync({ from: 1 }))).then(({ batch }) => batch.offset),
+    report.history('users', 'ada', { from: day(1) }).then((all) => all.at(-1)?.offset),
+    report.firstWhere((db) => db.users.get('ada')?.city === 'Bath').then((found) => found?.offset),
+    lastValueFrom(from(report.steps({ from: 1 }))).then(({ batch }) => batch.offset),
   ];
 
   it('makes reads without an end, and the marker caughtUp, wait', async () => {
@@ -124,11 +124,8 @@ describe.each(['pipeline', 'fold'] as const)('a background %s', (kind) => {
       () => report.project(copies),
       () => report.replay(1),
       () => report.waitFor(1),
-      () => report.asOfAsync(1),
-      () => report.diffAsync(1, 2),
-      () => report.historyAsync('users', 'ada', { to: 2 }),
-      () => report.stepsAsync({ from: 1 }),
-      () => report.firstWhereAsync(() => true),
+      () => report.history('users', 'ada', { to: 2 }),
+      () => report.steps({ from: 1 }),
       () => readAt(report, day(1), () => 0),
       () => lastValueFrom(timeline(report, () => 0, { to: 1 })),
       () => inner.now(),
@@ -152,7 +149,7 @@ describe.each(['pipeline', 'fold'] as const)('a background %s', (kind) => {
     ];
     const ends = streams.map((stream) => lastValueFrom(stream));
     pay('nobody', 10);
-    const waits = [report.waitFor(store.head), report.asOfAsync(day(10)), ...openEnded(report)];
+    const waits = [report.waitFor(store.head), report.asOf(day(10)), ...openEnded(report)];
     await Promise.all([...ends, ...waits].map((end) => expect(end).rejects.toMatchObject(STOPPED)));
     await expect(firstValueFrom(live)).rejects.toMatchObject(STOPPED);
     expect(errors).toEqual([report.failure]);
@@ -171,7 +168,7 @@ describe.each(['pipeline', 'fold'] as const)('a background %s', (kind) => {
     pay('ada', 3);
     await inner.waitFor(3);
     await store.restore(backup);
-    const reads = [readAt(report, 3, () => 0), report.diffAsync(2, 3), inner.asOfAsync(3), ...openEnded(report)];
+    const reads = [readAt(report, 3, () => 0), report.diff(2, 3), inner.asOf(3), ...openEnded(report)];
     await Promise.all(reads.map((read) => expect(read).rejects.toMatchObject(STOPPED)));
   });
 
@@ -274,7 +271,7 @@ it('a node lists a projection that an activation has stopped, also after the nex
     node.run('note', `${lag}`);
     await expect.poll(() => node.store.stats().subscribers).toMatchObject([{ lag, isStopped: true }]);
     expect(report.lag).toBe(lag);
-    await expect(report.asOfAsync(new Date('9999-01-01'))).rejects.toMatchObject(STOPPED);
+    await expect(report.asOf(new Date('9999-01-01'))).rejects.toMatchObject(STOPPED);
     expect(() => report.now()).toThrow(expect.objectContaining(STOPPED) as Error);
   }
   report.close();

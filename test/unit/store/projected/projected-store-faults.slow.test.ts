@@ -83,7 +83,7 @@ describe('a projection of a store with short retention', () => {
     // After it has caught up, retention does not wait for it any more.
     while (cursors(store).length > 0) await tick();
     pay(store);
-    expect(store.floor).toBe(202);
+    expect(store.retainedFrom).toBe(202);
     follower.close();
   });
 });
@@ -230,7 +230,7 @@ describe('a projection whose source is restored or closed', () => {
     put(store, 4);
     await follower.waitFor(4);
     await follower.replay(4);
-    expect(() => follower.asOf(new Date(999))).toThrow(expect.objectContaining({ code: 'OffsetCompacted' }));
+    await expect(follower.asOf(new Date(999))).rejects.toThrow(expect.objectContaining({ code: 'OffsetCompacted' }));
     follower.close();
   });
 

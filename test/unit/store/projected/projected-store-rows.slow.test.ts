@@ -240,7 +240,7 @@ describe('a projection built from rows', () => {
     const store = await openStore({ ...options, log: new MemoryMedium().plan(), keep, retain: keep });
     for (let n = 1; n <= 5; n++)
       await store.transact((tx) => void tx.orders.put({ id: `o${n}`, customer: 'ada', cents: n }));
-    expect(store.floor).toBeGreaterThan(1);
+    expect(store.stats().log.batches).toBeLessThan(store.head);
     const follower = await store.project(failing(new Set(['o1', 'o3']), 'log'), quick);
     await follower.waitFor(5);
     expect(follower.parked.map(({ offset, change }) => [offset, change])).toEqual([

@@ -34,8 +34,8 @@ describe('a projected store', () => {
       12,
       { customer: 'c0', cents: 30, orders: 4 },
     ]);
-    expect(follower.asOf(11).totals.get('c0')?.cents).toBe(18);
-    expect(follower.batch(12)).toMatchObject({ offset: 12, at: store.batch(12).at });
+    expect((await follower.asOf(11)).totals.get('c0')?.cents).toBe(18);
+    expect(await follower.batch(12)).toMatchObject({ offset: 12, at: store.batch(12).at });
     expect(store.now()).not.toHaveProperty('totals');
     follower.check();
     follower.close();
@@ -174,12 +174,12 @@ describe('a projected store', () => {
     const store = make({ keep: { batches: 2 } });
     const [held, free] = [await store.project(paid(), { hold: true }), await store.project(paid())];
     for (let n = 1; n <= 20; n++) put(store, n);
-    expect(store.floor).toBe(1);
+    expect(store.retainedFrom).toBe(1);
     await Promise.all([held.waitFor(20), free.waitFor(20)]);
     expect([held.failure, free.head]).toEqual([undefined, 20]);
     held.close();
     put(store, 21);
-    expect(store.floor).toBe(20);
+    expect(store.retainedFrom).toBe(20);
     free.close();
     store.close();
   });

@@ -57,7 +57,7 @@ describe.each([
     const { store, pay } = await open({ keep: { batches: 1 }, retain: 'all' }, { dir, at });
     await pay(16);
     const report = await store.project(totals, { ...saved, keep: 'all' });
-    expect([report.floor, report.now().totals.get('ada')?.sum]).toEqual([4, sum]);
+    expect([report.retainedFrom, report.now().totals.get('ada')?.sum]).toEqual([4, sum]);
   });
 
   it('can be resumed on a restored folder if it was taken at offset 0', async () => {

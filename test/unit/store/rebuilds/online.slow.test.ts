@@ -143,7 +143,7 @@ describe.each([
     expect(store.read(centsIn)).toBe(STALE);
     release();
     expect(await built(store)).toBe(200);
-    const batches = Array.from({ length: store.head }, (__, i) => store.batch(i + 1));
+    const batches = await Array.fromAsync({ length: store.head }, (__, i) => store.batch(i + 1));
     expect(JSON.stringify(batches)).not.toContain('buyer-3@');
   });
 

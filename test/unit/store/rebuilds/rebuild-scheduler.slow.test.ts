@@ -98,11 +98,11 @@ async function overlap(older: readonly Projection[], newer: readonly Projection[
 describe('processes that all write, with two versions of a projection', () => {
   it('serve only the version that was built last, and rebuild it after a write of the other one', async () => {
     const [older, newer] = await overlap([total(1)], [total(100)]);
-    expect([valueOf(older), valueOf(newer), valueIn(newer.asOf(1))]).toEqual(['ProjectionStale', 100, 1]);
+    expect([valueOf(older), valueOf(newer), valueIn(await newer.asOf(1))]).toEqual(['ProjectionStale', 100, 1]);
     const { offset } = await order(older);
     await newer.waitFor(offset);
     await expect.poll(() => valueOf(newer)).toBe(200);
-    expect(valueIn(newer.asOf(offset))).toBe('ProjectionStale');
+    expect(valueIn(await newer.asOf(offset))).toBe('ProjectionStale');
     await order(newer);
     await expectNoMoreBatches(newer);
     expect([valueOf(older), valueOf(newer)]).toEqual(['ProjectionStale', 300]);
@@ -186,7 +186,7 @@ describe('processes that all write, with two versions of a projection', () => {
     expect([valueOf(before), valueOf(after)]).toEqual(['ProjectionStale', 100]);
     const { offset } = await order(older);
     await expect.poll(() => valueOf(after)).toBe(200);
-    expect([valueOf(before), valueIn(after.asOf(offset))]).toEqual(['ProjectionStale', 'ProjectionStale']);
+    expect([valueOf(before), valueIn(await after.asOf(offset))]).toEqual(['ProjectionStale', 'ProjectionStale']);
   });
 });
 
@@ -196,7 +196,7 @@ describe('processes that all write, of which one lacks a projection', () => {
     for (const expected of [2, 3]) {
       const { offset } = await order(older);
       await expect.poll(() => valueOf(newer)).toBe(expected);
-      expect(valueIn(newer.asOf(offset))).toBe('ProjectionStale');
+      expect(valueIn(await newer.asOf(offset))).toBe('ProjectionStale');
     }
   });
 

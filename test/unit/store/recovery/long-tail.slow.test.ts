@@ -15,13 +15,16 @@ describe('a folder with many batches after its snapshot', () => {
       const store = await folder.open(options, NO_SNAPSHOTS);
       const delivered: number[] = [];
       store.changes({ from: 101 }).subscribe(({ offset }) => delivered.push(offset));
+      await expect.poll(() => delivered.at(-1)).toBe(HEAD);
       const answers = {
         delivered: delivered.length,
-        batch: store.batch(200),
-        states: [100, 200, 904, 905].map((offset) => [...store.asOf(offset).accounts.scan()]),
-        history: store.history('accounts', 3),
-        diff: store.diff(150, 300),
-        stream: [...store.stream('account-3').read()],
+        batch: await store.batch(200),
+        states: await Array.fromAsync([100, 200, 904, 905], async (offset) => [
+          ...(await store.asOf(offset)).accounts.scan(),
+        ]),
+        history: await store.history('accounts', 3),
+        diff: await store.diff(150, 300),
+        stream: await Array.fromAsync(store.stream('account-3').read()),
       };
       const { batches } = store.stats().log;
       await store.close();

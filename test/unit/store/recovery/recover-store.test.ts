@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { afterEach, describe, expect, it } from 'vitest';
 
-import { MemoirError, openStore, table } from '../../../../src/entries/index.js';
+import { openStore, table } from '../../../../src/entries/index.js';
 import { errors, fill, openOn, put, tables } from '../../../support/stores/durable-items.js';
 import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 import { openAsRollbacks } from '../../../support/stores/omissions.js';
@@ -9,15 +9,6 @@ import { openAsRollbacks } from '../../../support/stores/omissions.js';
 openAsRollbacks();
 
 afterEach(() => expect(errors.splice(0)).toEqual([]));
-
-const codeOf = (act: () => unknown): unknown => {
-  try {
-    act();
-  } catch (error) {
-    return error instanceof MemoirError ? [error.code, error.floor] : error;
-  }
-  return undefined;
-};
 
 describe('opening a store', () => {
   it('recovers rows, indexes, batches, ids, sequences and time', async () => {
@@ -30,14 +21,14 @@ describe('opening a store', () => {
       return tx.items.put({ id: `b${tx.nextId('b')}${tx.nextId('b')}`, n: 2 }).id;
     });
     await store.transact((tx) => tx.nextId('alone'), { meta: { who: 'me', when: new Date(5), big: 7n } });
-    const batches = [1, 2, 3].map((offset) => store.batch(offset));
+    const batches = await Array.fromAsync([1, 2, 3], (offset) => store.batch(offset));
     await store.close();
     now = 10;
     const again = await openOn(medium, { clock: () => now });
-    expect([again.head, again.floor, again.lineage]).toEqual([3, 1, store.lineage]);
-    expect([1, 2, 3].map((offset) => again.batch(offset))).toEqual(batches);
+    expect([again.head, again.retainedFrom, again.lineage]).toEqual([3, 1, store.lineage]);
+    expect(await Array.fromAsync([1, 2, 3], (offset) => again.batch(offset))).toEqual(batches);
     expect([...again.now().items.scan('byN')]).toEqual([{ id: second.result, n: 2 }]);
-    expect(again.asOf(1).items.get('a')).toEqual({ id: 'a', n: 1 });
+    expect((await again.asOf(1)).items.get('a')).toEqual({ id: 'a', n: 1 });
     expect((await put(again, 'x', 1, 'first')).repeated).toBe(true);
     const next = await again.transact((tx) => [tx.nextId('b'), tx.nextId('alone'), tx.at]);
     expect(next.result).toEqual([3, 2, 1000]);
@@ -87,7 +78,7 @@ describe('opening a store', () => {
     await store.transact((tx) => tx.notes.put({ id: 'y' }));
     await store.close();
     const less = await openOn(medium);
-    expect([less.head, less.now().items.size, less.batch(2).changes]).toEqual([2, 1, []]);
+    expect([less.head, less.now().items.size, (await less.batch(2)).changes]).toEqual([2, 1, []]);
     await less.close();
     const again = await openStore({ tables: both, log: medium.plan() });
     expect(again.now().notes.size).toBe(2);
@@ -104,19 +95,26 @@ describe('the history of a store', () => {
     await fill(store, 3);
     await store.close();
     const again = await openOn(medium);
-    expect([again.floor, again.head]).toEqual([1, 8]);
-    expect(again.batch(2)).toMatchObject({ offset: 2 });
+    expect([again.retainedFrom, again.head]).toEqual([1, 8]);
+    expect(await again.batch(2)).toMatchObject({ offset: 2 });
     const all = [0, 1, 2, 3, 4, 5, 6, 7, 8];
-    expect(all.map((offset) => again.asOf(offset).items.get('a')?.n ?? 0)).toEqual(all);
-    const changes = again.history('items', 'a').map(({ offset, before, after }) => [offset, before?.n ?? 0, after?.n]);
+    expect(await Array.fromAsync(all, async (offset) => (await again.asOf(offset)).items.get('a')?.n ?? 0)).toEqual(
+      all,
+    );
+    const changes = (await again.history('items', 'a')).map(({ offset, before, after }) => [
+      offset,
+      before?.n ?? 0,
+      after?.n,
+    ]);
     expect(changes).toEqual(all.slice(1).map((n) => [n, n - 1, n]));
     const offsets: number[] = [];
     again.changes({ from: 2 }).subscribe(({ offset }) => offsets.push(offset));
-    expect(offsets).toEqual([2, 3, 4, 5, 6, 7, 8]);
-    expect(again.diff(2, 5)).toMatchObject([{ before: { n: 2 }, after: { n: 5 } }]);
+    await expect.poll(() => offsets).toEqual([2, 3, 4, 5, 6, 7, 8]);
+    expect(await again.diff(2, 5)).toMatchObject([{ before: { n: 2 }, after: { n: 5 } }]);
     again.compact(8);
-    expect([again.floor, codeOf(() => again.asOf(6))]).toEqual([8, ['OffsetCompacted', 8]]);
-    expect(again.asOf(7).items.get('a')?.n).toBe(7);
+    expect(again.retainedFrom).toBe(8);
+    await expect(again.asOf(6)).rejects.toMatchObject({ code: 'OffsetCompacted', floor: 8 });
+    expect((await again.asOf(7)).items.get('a')?.n).toBe(7);
     await again.close();
   });
 
@@ -134,10 +132,10 @@ describe('the history of a store', () => {
     await held.return!();
     await fill(store, 1);
     await store.saveSnapshot();
-    expect([medium.floor, store.floor]).toEqual([13, 13]);
+    expect([medium.floor, store.retainedFrom]).toEqual([13, 13]);
     await store.close();
     const again = await openOn(medium, { keep: { batches: 2 } });
-    expect([again.floor, again.head, again.now().items.get('a')?.n]).toEqual([13, 14, 14]);
+    expect([again.retainedFrom, again.head, again.now().items.get('a')?.n]).toEqual([13, 14, 14]);
     await again.close();
   });
 
@@ -145,7 +143,7 @@ describe('the history of a store', () => {
     const medium = new MemoryMedium();
     const store = await openOn(medium, { keep: { batches: 1 } });
     await fill(store, 3);
-    using view = store.asOf(3);
+    using view = await store.asOf(3);
     for (let i = 0; i < 2; i++) {
       await fill(store, 4);
       await store.saveSnapshot();
@@ -201,11 +199,11 @@ it.each([false, true])(
     if (saved) await older.saveSnapshot();
     await older.close();
     await using store = await open(medium, true);
-    const ids = (offset: number, key: [] | [number]) =>
-      [...store.asOf(offset).rows.scan('byN', { prefix: key })].map((r) => r.id);
+    const ids = async (offset: number, key: [] | [number]) =>
+      [...(await store.asOf(offset)).rows.scan('byN', { prefix: key })].map((r) => r.id);
     for (const offset of [3, 2, 1, 0, 2]) {
       const wanted = [[], ['a'], ['a', 'b'], ['b']][offset];
-      expect([ids(offset, []), ids(offset, [7])]).toEqual([wanted, wanted]);
+      expect([await ids(offset, []), await ids(offset, [7])]).toEqual([wanted, wanted]);
       store.check();
     }
   },

@@ -44,9 +44,9 @@ describe('snapshots beside the log', () => {
     }
     await store.close();
     expect([...medium.snapshots.keys()]).toEqual([40, 50]);
-    expect([medium.floor, store.floor]).toEqual([41, 46]);
+    expect([medium.floor, store.retainedFrom, store.stats().log.batches]).toEqual([41, 41, 5]);
     const again = await openOn(medium, {}, { keep: { batches: 5 } });
-    expect([again.head, again.floor, again.now().items.get('a')]).toEqual([50, 46, { id: 'a', n: 50 }]);
+    expect([again.head, again.retainedFrom, again.now().items.get('a')]).toEqual([50, 41, { id: 'a', n: 50 }]);
     again.check();
     await again.close();
   });

@@ -46,8 +46,8 @@ async function fill(store: Writer, count: number): Promise<void> {
 async function expectSameState(reader: Reader, writer: Writer): Promise<void> {
   await eventually(() => expect([reader.lineage, reader.head]).toEqual([writer.lineage, writer.head]));
   expect([...reader.now().items.scan('byN')]).toEqual([...writer.now().items.scan('byN')]);
-  for (let offset = Math.max(reader.floor, writer.floor); offset <= reader.head; offset++)
-    expect(reader.batch(offset)).toEqual(writer.batch(offset));
+  for (let offset = Math.max(reader.retainedFrom, writer.retainedFrom); offset <= reader.head; offset++)
+    expect(await reader.batch(offset)).toEqual(await writer.batch(offset));
   (reader as unknown as { check(): void }).check();
 }
 
@@ -81,9 +81,9 @@ describe('a read-only store', () => {
       [19, 20, 21, 22, 23, 24],
       [7, 6],
     ]);
-    expect(reader.asOf(20).items.get('i1')).toEqual({ id: 'i1', n: 15 });
-    expect(reader.diff(23, 24)).toMatchObject([{ kind: 'delete', key: 'i1' }]);
-    expect(reader.batch(2)).toMatchObject({ id: 't 2', meta: { n: 2 } });
+    expect((await reader.asOf(20)).items.get('i1')).toEqual({ id: 'i1', n: 15 });
+    expect(await reader.diff(23, 24)).toMatchObject([{ kind: 'delete', key: 'i1' }]);
+    expect(await reader.batch(2)).toMatchObject({ id: 't 2', meta: { n: 2 } });
     await reader.close();
     await fill(writer, 1);
     expect([reader.head, reader.now().items.size, seen.at(-1)]).toEqual([24, 6, 'end']);
@@ -135,7 +135,7 @@ describe('a read-only store', () => {
     expect(seen).toEqual(Array.from({ length: 40 }, (_, i) => i + 1));
     const late = await read();
     await expectSameState(late, writer);
-    expect(late.floor).toBeGreaterThan(1);
+    expect(late.retainedFrom).toBeGreaterThan(1);
     await Promise.all([writer.close(), reader.close(), late.close()]);
   });
 
@@ -225,7 +225,7 @@ describe('a read-only store', () => {
     const log = planOf({ host: { disk } });
     const reader: Reader = await openStore({ tables, log, keep: { batches: 100 }, readOnly: true });
     expect([reader.head, reader.now().items.get('i0')]).toEqual([63, { id: 'i0', n: 63 }]);
-    expect(reader.floor).toBeGreaterThan(1);
+    expect(reader.retainedFrom).toBeGreaterThan(1);
     await reader.close();
   });
 
@@ -243,7 +243,7 @@ describe('a read-only store', () => {
       },
     };
     const reader: Reader = await openStore({ tables, log: planOf({ host: { disk } }), readOnly: true });
-    expect([reader.floor, reader.head]).toEqual([1, 20]);
+    expect([reader.retainedFrom, reader.head]).toEqual([1, 20]);
     await reader.close();
   });
 

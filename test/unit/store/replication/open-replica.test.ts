@@ -47,9 +47,9 @@ describe('a replica', () => {
         for (const replica of [near, far, ...(late === undefined ? [] : [late])]) {
           await replica.store.waitFor(store.head);
           expect([replica.store.lineage, replica.store.head]).toEqual(['one', store.head]);
-          for (let offset = replica.store.floor - 1; offset <= store.head; offset++)
+          for (let offset = replica.store.retainedFrom - 1; offset <= store.head; offset++)
             expect(replica.store.stateHash(offset)).toBe(store.stateHash(offset));
-          for (let offset = replica.store.floor; offset <= store.head; offset++)
+          for (let offset = replica.store.retainedFrom; offset <= store.head; offset++)
             expect(replica.store.batch(offset)).toEqual(store.batch(offset));
           replica.store.check();
           replica.close();

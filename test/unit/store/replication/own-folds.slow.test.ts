@@ -134,7 +134,7 @@ it('streams, batches, snapshots and state hashes keep the recorded rows', async 
     const { value: batch } = await followed.next();
     await followed.return!();
     const rows = one.snapshotThenFollow(rowsIn).value;
-    return [streamed, batch, one.batch(39), one.stateHash(), await one.snapshot().toBytes(), rows] as unknown;
+    return [streamed, batch, await one.batch(39), one.stateHash(), await one.snapshot().toBytes(), rows] as unknown;
   };
   const [own, recorded] = await Promise.all([recordedBy(reader), recordedBy(auditor), ledger.write(store, 10)]);
   expect(own).toEqual(recorded);

@@ -56,5 +56,5 @@ it('a reader with a recorded past refuses a topN if it can read neither its rows
   await writer.transact((tx) => tx.emit('Added', { id: 1 }, {}));
   await reader.waitFor(writer.head);
   expect(() => [...reader.now()['top']!.scan()]).toThrow(expect.objectContaining({ code: 'ProjectionStale' }));
-  expect([...reader.asOf(1)['top']!.scan()]).toEqual([{ rank: 1, row: { id: 2, label: 'a' } }]);
+  expect([...(await reader.asOf(1))['top']!.scan()]).toEqual([{ rank: 1, row: { id: 2, label: 'a' } }]);
 });

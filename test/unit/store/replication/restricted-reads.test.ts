@@ -25,14 +25,15 @@ async function openRestricted(restrictions: ReadRestrictions) {
 
 it('loads only the named tables, and refuses the others', async () => {
   await using store = await openRestricted({ onlyTables: ['prices'] });
-  expect([1, 2, 3].map((at) => store.asOf(at).prices.size)).toEqual([1, 2, 3]);
+  expect(await Array.fromAsync([1, 2, 3], async (at) => (await store.asOf(at)).prices.size)).toEqual([1, 2, 3]);
   expect(store.stats().tables.orders.rows).toBe(0);
-  for (const at of [1, 3]) expect(() => store.asOf(at).orders).toThrow('only the tables that it has loaded');
+  for (const at of [1, 3])
+    await expect(async () => (await store.asOf(at)).orders).rejects.toThrow('only the tables that it has loaded');
 });
 
 it('loads the input of a projection with it', async () => {
   await using store = await openRestricted({ onlyTables: ['totals'] });
-  expect([store.asOf(1).totals.get('ada')?.n, store.now().orders.size]).toEqual([1, 3]);
+  expect([(await store.asOf(1)).totals.get('ada')?.n, store.now().orders.size]).toEqual([1, 3]);
   expect(() => store.now().prices).toThrow('only the tables that it has loaded');
 });
 
@@ -41,6 +42,6 @@ it('lets `checkTable` refuse reads of a table at certain offsets', async () => {
     if (name === 'totals' && offset < 2) throw new Error('not built');
   };
   await using store = await openRestricted({ checkTable });
-  expect(() => store.asOf(1).totals).toThrow('not built');
-  expect([store.asOf(2).totals.size, store.asOf(1).orders.size]).toEqual([1, 1]);
+  await expect(async () => (await store.asOf(1)).totals).rejects.toThrow('not built');
+  expect([(await store.asOf(2)).totals.size, (await store.asOf(1)).orders.size]).toEqual([1, 1]);
 });

@@ -52,12 +52,12 @@ const unreachable = () => Promise.reject(new MemoirError('LogRefused', 'no conne
 
 const READS: Record<string, (store: Store) => Promise<unknown>> = {
   readAt: (store) => readAt(store, LATE, centsOf),
-  asOfAsync: async (store) => centsOf(await store.asOfAsync(LATE)),
-  historyAsync: async (store) => (await store.historyAsync('accounts', 'a', { to: LATE })).length,
-  diffAsync: async (store) => (await store.diffAsync(EARLY, LATE))[0]?.after?.cents,
-  firstWhereAsync: async (store) => (await store.firstWhereAsync(centsOf, { from: LATE }))?.offset,
-  stepsAsync: async (store) =>
-    (await store.stepsAsync({ from: LATE, to: EARLY })[Symbol.asyncIterator]().next()).value.batch.offset,
+  asOf: async (store) => centsOf(await store.asOf(LATE)),
+  history: async (store) => (await store.history('accounts', 'a', { to: LATE })).length,
+  diff: async (store) => (await store.diff(EARLY, LATE))[0]?.after?.cents,
+  firstWhere: async (store) => (await store.firstWhere(centsOf, { from: LATE }))?.offset,
+  steps: async (store) =>
+    (await store.steps({ from: LATE, to: EARLY })[Symbol.asyncIterator]().next()).value.batch.offset,
   timeline: async (store) => (await firstValueFrom(timeline(store, centsOf, { from: LATE, to: LATE }))).value,
   'a live timeline': async (store) => (await firstValueFrom(timeline(store, centsOf, { from: 1, every: 3500 }))).value,
 };

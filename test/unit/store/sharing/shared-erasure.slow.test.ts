@@ -71,7 +71,7 @@ it('erases from memory, too, if the answer comes after the caller has stopped wa
   await store.sync();
   await store.saveSnapshot();
   expect([ADA.test(contentOf(medium)), store.now().people.size, store.head]).toEqual([false, 0, 2]);
-  expect(() => store.batch(1)).toThrow(expect.objectContaining({ code: 'OffsetCompacted' }));
+  expect(await store.batch(1)).toMatchObject({ changes: [], events: [] });
   await store.close();
 });
 

@@ -39,7 +39,8 @@ async function fill(store: Store) {
   }
 }
 
-const recipients = (stream: ReturnType<Store['stream']>) => Array.from(stream.read(), ({ data }) => data.to);
+const recipients = (sent: Iterable<{ readonly data: { readonly to: string } }>) =>
+  Array.from(sent, ({ data }) => data.to);
 
 async function firstFollowed(store: Store) {
   for await (const batch of store.follow({ from: 1 })) return batch.events[0]!.data.to;
@@ -71,9 +72,9 @@ describe('after an erasure that a process has yet to learn of', () => {
   it.each([false, true])('reads of the past wait for it, with readOnly: %s', async (readOnly) => {
     const emails = await readWhileBehind({ readOnly }, (store) =>
       Promise.all([
-        store.asOfAsync(2).then((view) => view.people.get('ada-id')?.email),
-        store.historyAsync('people', 'ada-id').then(([first]) => first?.after?.email),
-        store.streamAsync('mail').then((stream) => recipients(stream)[0]),
+        store.asOf(2).then((view) => view.people.get('ada-id')?.email),
+        store.history('people', 'ada-id').then(([first]) => first?.after?.email),
+        Array.fromAsync(store.stream('mail').read()).then((sent) => recipients(sent)[0]),
         firstFollowed(store),
       ]),
     );
@@ -103,7 +104,9 @@ describe('after an erasure that a process has yet to learn of', () => {
   });
 
   it('a transaction that needs old events waits for it', async () => {
-    const { result } = await readWhileBehind({}, (store) => store.transactAsync((tx) => recipients(tx.stream('mail'))));
+    const { result } = await readWhileBehind({}, (store) =>
+      store.transactAsync((tx) => recipients(tx.stream('mail').read())),
+    );
     expect(result).toEqual(Array(20).fill('gone'));
   });
 });
@@ -114,7 +117,7 @@ it('rejects a read of the past after a restore that the process has yet to learn
     other.transact((tx) => tx.people.put({ id: 'bob-id', email: 'bob@example.org', n: 0 }));
     await store.restore(await other.snapshot().toBytes());
   };
-  const reading = readWhileBehind({}, (store) => store.historyAsync('people', 'ada-id'), restore);
+  const reading = readWhileBehind({}, (store) => store.history('people', 'ada-id'), restore);
   await expect(reading).rejects.toMatchObject({ code: 'LineageChanged' });
 });
 
@@ -131,13 +134,13 @@ describe('after another process has removed the oldest batches', () => {
 
   it.each([false, true])('a whole history is refused, and the rest is read, with readOnly: %s', async (readOnly) => {
     const store = await behind({ readOnly });
-    await expect(store.historyAsync('people', 'ada-id')).rejects.toMatchObject({ code: 'OffsetCompacted', floor: 13 });
-    expect(await store.historyAsync('people', 'ada-id', { from: store.retainedFrom })).toHaveLength(8);
+    await expect(store.history('people', 'ada-id')).rejects.toMatchObject({ code: 'OffsetCompacted', floor: 13 });
+    expect(await store.history('people', 'ada-id', { from: store.retainedFrom })).toHaveLength(8);
   });
 
   it('a batch that is left can be read', async () => {
     const store = await behind();
-    expect((await store.asOfAsync(13)).people.get('ada-id')?.n).toBe(13);
+    expect((await store.asOf(13)).people.get('ada-id')?.n).toBe(13);
   });
 
   it('the error for a removed batch names the oldest one', async () => {

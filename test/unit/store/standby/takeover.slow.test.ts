@@ -157,7 +157,7 @@ async function contentOf(store: TaskStore, { observe }: Situation): Promise<unkn
   store.check();
   const { head } = store;
   const past = await readAt(store, head - 5, rowsOf).catch((error: MemoirError) => error.code);
-  const history = store.history('tasks', 10, { from: head - 10 });
+  const history = await store.history('tasks', 10, { from: head - 10 });
   const observed = await observe?.(store);
   const { result: next } = await store.transact((tx) => [tx.nextId('n'), tx.stream('s1').head]);
   return { head, past, history, observed, next, rows: store.read(rowsOf), hash: store.stateHash() };

@@ -144,7 +144,7 @@ describe('closing a store that was opened with standby', () => {
     store.compact(store.head);
     await store.close();
     const again = await open();
-    expect(again.floor).toBeGreaterThan(1);
+    expect(again.retainedFrom).toBeGreaterThan(1);
     await again.close();
   });
 });

@@ -160,7 +160,7 @@ describe('a store with synchronous transactions', () => {
     expect(reader.now().items.get('k0')?.n).toBe(99);
     await store.close();
     const again = await machine.open({ log, retain: { batches: 5 } });
-    expect([again.head, again.floor > 50, again.now().items.size]).toEqual([100, true, 3]);
+    expect([again.head, again.retainedFrom > 50, again.now().items.size]).toEqual([100, true, 3]);
     await again.close();
   });
 

@@ -43,7 +43,8 @@ describe('replayed batches that are not commands', () => {
     });
     const { report, onto } = await replayed(store, { remind });
     expect(report.differences.map(({ offset }) => offset)).toEqual([1, 2, 4, 5, 8]);
-    const fired = [5, 6, 7, 8].flatMap((offset) => onto.batch(offset).events.map(({ data }) => data));
+    const batches = await Array.fromAsync([5, 6, 7, 8], (offset) => onto.batch(offset));
+    const fired = batches.flatMap((batch) => batch.events.map(({ data }) => data));
     expect(fired).toEqual([{ text: 'twice' }, { text: 'same' }, { text: 'new' }]);
     expect(report.rows).toMatchObject([{ kind: 'insert', after: { data: { text: 'extra' } } }]);
   });
@@ -167,7 +168,8 @@ describe('replayed batches that are not commands', () => {
     await eraseAsAdvised(store, { table: 'orders', key: 1 }, options);
     const { report, onto } = await replayed(store);
     expect(report).toMatchObject({ differences: [], rows: [] });
-    expect(JSON.stringify([report, [3, 4, 5].map((offset) => onto.batch(offset))])).not.toContain('Lovelace');
+    const batches = await Array.fromAsync([3, 4, 5], (offset) => onto.batch(offset));
+    expect(JSON.stringify([report, batches])).not.toContain('Lovelace');
   });
 });
 

@@ -16,9 +16,10 @@ import {
 import { doubling, replayed, withDeposits } from '../../../support/servers/replayed-shop.js';
 
 type Store = ReturnType<typeof recordedShop>['store'];
+type Fork = Awaited<ReturnType<Store['fork']>>;
 
 /** The warnings that refuse a merge. The dry run must have the same. */
-async function refusals(store: Store, fork: Store, options: object = {}) {
+async function refusals(store: Store, fork: Fork, options: object = {}) {
   const { violations } = await store.merge(fork as never, { ...options, dryRun: true });
   const error = await store.merge(fork as never, options).catch((thrown: MemoirError) => thrown);
   const { warnings = [] } = error as MemoirError;
@@ -26,7 +27,7 @@ async function refusals(store: Store, fork: Store, options: object = {}) {
   return warnings.map(({ kind, offset, command: name = '' }) => `${kind} ${offset} ${name}`.trim());
 }
 
-const balances = (store: Store) => Array.from(store.now().accounts.scan(), ({ id, balance }) => id + balance);
+const balances = (store: Store | Fork) => Array.from(store.now().accounts.scan(), ({ id, balance }) => id + balance);
 
 describe('a command that failed and now succeeds', () => {
   async function attempts(options: object = {}) {

@@ -123,7 +123,7 @@ describe('the contract fails if', () => {
       return withMethods(machine, (inner) => ({
         restore: (source) => inner.restore(source).then(() => void (restoredAt = inner.store.head)),
         apply: (entry) => {
-          ({ floor } = inner.store);
+          floor = inner.store.retainedFrom;
           return inner.apply(entry);
         },
       }));

@@ -23,7 +23,7 @@ async function writeSharedLog(path: string, codec: ByteCodec): Promise<void> {
   await write(store, 3);
   await store.saveSnapshot();
   await write(store, 2);
-  writeFileSync(`${path}.txt`, describeStore(store));
+  writeFileSync(`${path}.txt`, await describeStore(store));
   await store.close();
   writeFileSync(`${path}.json`, `${JSON.stringify(savedMedium(medium))}\n`);
 }
@@ -39,7 +39,7 @@ async function writeBucket(path: string, codec: ByteCodec): Promise<void> {
     if (round === 2) await store.saveSnapshot();
     await writer.update();
   }
-  writeFileSync(`${path}.txt`, describeStore(store));
+  writeFileSync(`${path}.txt`, await describeStore(store));
   await store.close();
   rmSync(dir, { recursive: true });
   mkdirSync(join(path, 'data'), { recursive: true });

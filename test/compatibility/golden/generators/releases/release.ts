@@ -99,13 +99,13 @@ export async function write(store: Pick<Stored, 'head' | 'transact'>, times: num
 }
 
 /** What is in a store: its batches, and the rows after each. */
-export function describeStore(store: Stored): string {
+export async function describeStore(store: Stored): Promise<string> {
   const names = Object.keys(store.stats().tables).toSorted();
-  const lines = [`floor ${store.floor}, head ${store.head}, state hash ${store.stateHash()}`];
-  for (let offset = store.floor - 1; offset <= store.head; offset++) {
-    const view = store.asOf(offset) as unknown as AnyView;
+  const lines = [`floor ${store.retainedFrom}, head ${store.head}, state hash ${store.stateHash()}`];
+  for (let offset = store.retainedFrom - 1; offset <= store.head; offset++) {
+    const view = (await store.asOf(offset)) as unknown as AnyView;
     lines.push(`state ${offset}`);
-    if (offset >= store.floor) lines.push(`  ${text(store.batch(offset))}`);
+    if (offset >= store.retainedFrom) lines.push(`  ${text(await store.batch(offset))}`);
     for (const name of names) lines.push(`  ${name}: ${text(rowsOf(view, name))}`);
   }
   for (const name of ['ada', 'bob']) lines.push(`stream ${name}: ${store.stream(name).head}`);
@@ -179,7 +179,7 @@ export const folders: Readonly<Record<string, Write>> = {
 
 async function described(dir: string, codec: ByteCodec): Promise<string> {
   const store = await openFolder(dir, codec);
-  const description = describeStore(store);
+  const description = await describeStore(store);
   await store.close();
   return description;
 }
@@ -191,7 +191,7 @@ async function interrupted(dir: string, codec: ByteCodec, fsync: 'always' | 'nev
   await write(store, 3);
   await store.saveSnapshot();
   await write(store, 2);
-  const description = describeStore(store);
+  const description = await describeStore(store);
   cpSync(live, dir, { recursive: true });
   await write(store, 1);
   const segment = readdirSync(dir).findLast((name) => name.startsWith('log-'))!;

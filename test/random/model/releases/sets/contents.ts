@@ -57,7 +57,7 @@ export function expectSameContents(who: string, actual: Data, expected: Data): v
 export async function contentsOf(store: Store, release: Release, offsets: readonly number[]): Promise<Data> {
   const tables = comparedTables(release).map(({ name }) => name);
   const stateAt = async (offset: number) => {
-    using view = await store.asOfAsync(offset);
+    using view = await store.asOf(offset);
     return Object.fromEntries(tables.map((name) => [name, Array.from(view[name]!.scan())]));
   };
   const answers: Data = {};
@@ -69,12 +69,12 @@ export async function contentsOf(store: Store, release: Release, offsets: readon
   for (const offset of new Set([offsets[0], offsets.at(-2)]))
     if (offset !== undefined) await ask(`the state after write ${offsets.indexOf(offset) + 1}`, () => stateAt(offset));
   for (const name of ownersIn(release, 'event').length > 0 ? STREAMS : [])
-    await ask(`the stream ${name}`, async () =>
-      Array.from((await store.streamAsync(name)).read(), ({ type, data, position }: Data) => [type, data, position]),
+    await ask(`the stream ${name}`, () =>
+      Array.fromAsync(store.stream(name).read(), ({ type, data, position }) => [type, data, position]),
     );
   for (const name of tables.filter((one) => one !== 'archive'))
     await ask(`the history of k1 in ${name}`, async () => {
-      const entries = await store.historyAsync(name, 'k1');
+      const entries = await store.history(name, 'k1');
       return entries.filter(({ before, after }) => !matches(before, after)).map(({ before, after }) => [before, after]);
     });
   return answers;

@@ -102,7 +102,7 @@ it('open views and past states never change', async () => {
           if (row.done !== true) scanned.push(row.value);
           expect(scanned).toEqual(ranked(state).slice(0, scanned.length));
         }
-        const offset = Math.max(store.floor - 1, readOffset % (store.head + 1));
+        const offset = Math.max(store.retainedFrom - 1, readOffset % (store.head + 1));
         const db = store.asOf(offset);
         expectRows(db, states[offset]!);
         db.close();

@@ -122,15 +122,17 @@ const filesIn = (dir: string): readonly Buffer[] =>
 const open = (dir: string, codec: typeof avro) =>
   openStore({ ...definitions, log: fileLog({ dir, codec, segmentBytes: 4000 }) });
 type Store = Awaited<ReturnType<typeof open>>;
+const openCopy = () => openReplica(definitions);
+type ReplicaStore = ReturnType<typeof openCopy>['store'];
 
 /** Compares the batches and states of a store with those of the model. */
-function compare(store: Pick<Store, 'batch' | 'asOf' | 'head'>, model: Model): void {
+async function compare(store: Store | ReplicaStore, model: Model): Promise<void> {
   for (const [i, batch] of model.batches.entries()) {
-    expect(withoutCopies(store.batch(i + 1))).toEqual(withoutCopies(batch));
-    expect([...store.asOf(i + 1).people.scan()]).toEqual(model.peopleAt(i + 1));
+    expect(withoutCopies(await store.batch(i + 1))).toEqual(withoutCopies(batch));
+    expect([...(await store.asOf(i + 1)).people.scan()]).toEqual(model.peopleAt(i + 1));
   }
   expect(store.head).toBe(model.batches.length);
-  const contactsNow = JSON.stringify([...store.asOf(store.head).contacts.scan()]);
+  const contactsNow = JSON.stringify([...(await store.asOf(store.head)).contacts.scan()]);
   expect(model.gone.filter((address) => contactsNow.includes(address))).toEqual([]);
 }
 
@@ -142,9 +144,9 @@ it('the history after erasures is that of a naive model, and no file has an eras
       const dir = folder.path;
       const model = new Model();
       let store = await open(dir, codec);
-      const replica = openReplica(definitions);
+      const replica = openCopy();
       let following = replica.follow(store);
-      const record = (): void => void model.batches.push(structuredClone(store.batch(store.head)));
+      const record = async (): Promise<void> => void model.batches.push(structuredClone(await store.batch(store.head)));
       try {
         for (const [i, { do: what, id, ...more }] of actions.entries()) {
           const email = `mail-${i}@example.org`;
@@ -156,19 +158,20 @@ it('the history after erasures is that of a naive model, and no file has an eras
                 tx.emit('Greeted', { person: id, to: email, words: [known, `<${known}>`] });
             };
             await store.transact(write, { id: `put ${email}`, meta: { by: email } });
-            record();
+            await record();
           }
-          if (what === 'delete' && (await store.transact((tx) => tx.people.delete(id))).appended !== false) record();
+          if (what === 'delete' && (await store.transact((tx) => tx.people.delete(id))).appended !== false)
+            await record();
           if (what === 'save' && store.head > 0) await store.saveSnapshot();
           if (what === 'erase fields' && store.now().people.has(id)) {
             await store.erase({ table: 'people', key: id }, { eraseIn, fields: { email: `gone-${i}@example.org` } });
             model.erase(id, `gone-${i}@example.org`, false);
-            record();
+            await record();
           }
           if (what === 'erase row') {
             await store.erase({ table: 'people', key: id }, { eraseIn });
             model.erase(id, 'erased', true);
-            record();
+            await record();
           }
           if (what === 'reopen') {
             await replica.store.waitFor(store.head);
@@ -178,15 +181,15 @@ it('the history after erasures is that of a naive model, and no file has an eras
             following = replica.follow(store);
           }
         }
-        compare(store, model);
+        await compare(store, model);
         await replica.store.waitFor(store.head);
-        compare(replica.store, model);
+        await compare(replica.store, model);
         store.check();
         await store.close();
         for (const bytes of filesIn(dir)) for (const address of model.gone) expect(bytes.includes(address)).toBe(false);
         expect(await fileLog({ dir, codec }).verify()).toMatchObject({ isWhole: true, isClean: true });
         store = await open(dir, codec);
-        compare(store, model);
+        await compare(store, model);
       } finally {
         replica.close();
         await store.close();

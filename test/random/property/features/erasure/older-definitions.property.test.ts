@@ -46,13 +46,16 @@ const action = fc.oneof(
 /** What a store with any release of the table can do. */
 interface Store extends Pick<DurableStore<never>, 'head' | 'batch' | 'close' | 'check'> {
   saveSnapshot(): Promise<number>;
-  asOf(offset: number): { readonly rows: { scan(): Iterable<Row> } };
+  asOf(offset: number): Promise<{ readonly rows: { scan(): Iterable<Row> } }>;
   transact(body: (tx: { readonly rows: { put(row: Row): void } }) => void, options: object): Promise<unknown>;
   erase(row: { readonly table: 'rows'; readonly key: string }, options: object): Promise<unknown>;
 }
 
 const contentOf = (store: Store) =>
-  Array.from({ length: store.head }, (_, i) => [store.batch(i + 1), [...store.asOf(i + 1).rows.scan()]]);
+  Array.fromAsync({ length: store.head }, async (_, i) => [
+    await store.batch(i + 1),
+    [...(await store.asOf(i + 1)).rows.scan()],
+  ]);
 
 it('erasing data of older schemas leaves no erased value in files, and the same state on reopening', async () => {
   const actions = fc.array(action, { minLength: 3, maxLength: 10 });
@@ -100,7 +103,7 @@ it('erasing data of older schemas leaves no erased value in files, and the same 
             release === 0 ? { n: 1 } : { more: '' },
           ];
           const fields = [undefined, undefined, { [field]: `gone-${i}` }, { [field]: 'gone' }, ...others][n];
-          const before = contentOf(store);
+          const before = await contentOf(store);
           try {
             await eraseAsAdvised(store as never, { table: 'rows', key }, { ...(fields && { fields }) });
             if (fields !== undefined && !(field in fields)) continue;
@@ -108,14 +111,14 @@ it('erasing data of older schemas leaves no erased value in files, and the same 
             mails.delete(key);
           } catch (error) {
             expect(['SchemaIncompatible', 'RowNotFound']).toContain((error as { readonly code?: string }).code);
-            expect(contentOf(store)).toEqual(before);
+            expect(await contentOf(store)).toEqual(before);
           }
         }
         store.check();
-        const content = contentOf(store);
+        const content = await contentOf(store);
         await store.close();
         store = await open();
-        expect(contentOf(store)).toEqual(content);
+        expect(await contentOf(store)).toEqual(content);
         const files = [...filesIn(dir).values()];
         expect(gone.filter((mail) => files.some((bytes) => bytes.includes(mail)))).toEqual([]);
       } finally {

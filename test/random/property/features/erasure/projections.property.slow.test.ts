@@ -48,9 +48,9 @@ type Row = Readonly<Record<string, unknown>>;
 type View = Readonly<Record<string, { scan(): Iterable<Row> }>> & { close(): void };
 interface Readable {
   readonly head: number;
-  readonly floor: number;
-  asOf(offset: number): View;
-  batch(offset: number): { readonly events: readonly { readonly data: Row }[] };
+  readonly retainedFrom: number;
+  asOf(offset: number): View | Promise<View>;
+  batch(offset: number): unknown;
   waitFor(offset: number): Promise<unknown>;
   project(projection: unknown, options?: object): Promise<Readable>;
   check(options: { report: true }): unknown;
@@ -86,12 +86,17 @@ const NAIVE: Readonly<Record<string, (view: View) => Row[]>> = {
 };
 
 /** Compares a table in all states of its owner with what `expected` computes. Returns the number of past ones. */
-function compare(owner: Readable, name: string, from: number, expected: (offset: number) => Row[]): number {
+async function compare(
+  owner: Readable,
+  name: string,
+  from: number,
+  expected: (offset: number) => Promise<Row[]>,
+): Promise<number> {
   let compared = 0;
-  for (let offset = Math.max(from, owner.floor - 1); offset <= owner.head; offset++) {
-    const view = owner.asOf(offset);
+  for (let offset = Math.max(from, owner.retainedFrom - 1); offset <= owner.head; offset++) {
+    const view = await owner.asOf(offset);
     try {
-      expect(sorted(rowsOf(view, name)), `${name} at ${offset}`).toEqual(sorted(expected(offset)));
+      expect(sorted(rowsOf(view, name)), `${name} at ${offset}`).toEqual(sorted(await expected(offset)));
       compared += Number(offset < owner.head);
     } catch (error) {
       if (!(error instanceof MemoirError) || error.code !== 'ProjectionStale' || offset === owner.head) throw error;
@@ -163,15 +168,15 @@ class Session {
   }
 
   /** Compares a projection with its sources. `seen` is exact only if the whole log is there. */
-  compare(store: Readable, owner: Readable, name: string): number {
-    return compare(owner, name, store.floor - 1, (offset) => {
+  compare(store: Readable, owner: Readable, name: string): Promise<number> {
+    return compare(owner, name, store.retainedFrom - 1, async (offset) => {
       if (name === 'seen')
         return counted(
           this.seen.filter((one) => one.offset <= offset),
           'secret',
           'n',
         );
-      const view = store.asOf(offset);
+      const view = await store.asOf(offset);
       try {
         return NAIVE[name]!(view);
       } finally {
@@ -201,8 +206,10 @@ const KINDS = {
 const inFiles = (dir: string, segmentBytes: number, retention: object) =>
   openStore({ ...definitions, ...retention, log: fileLog({ dir, segmentBytes, host: { disk: fastDisk } }) });
 
-function allOf(store: Readable): string {
-  const batches = Array.from({ length: store.head - store.floor + 1 }, (_, i) => store.batch(store.floor + i));
+async function allOf(store: Readable): Promise<string> {
+  const batches = await Array.fromAsync({ length: store.head - store.retainedFrom + 1 }, (_, i) =>
+    store.batch(store.retainedFrom + i),
+  );
   return JSON.stringify(batches);
 }
 
@@ -227,18 +234,18 @@ it.each(Object.entries(KINDS))('projections are right after erasures in %s', asy
         await session.run(store, { put: 'pa', city: 'York', score: 1 });
         for (const [, follower] of all) await follower.waitFor(store.head);
         for (const [name, follower] of all) {
-          if (names.includes(name)) compared += session.compare(store, follower, name);
-          session.expectGone(allOf(follower));
+          if (names.includes(name)) compared += await session.compare(store, follower, name);
+          session.expectGone(await allOf(follower));
           follower.check({ report: true });
         }
-        for (const name of names) compared += session.compare(store, store, name);
-        session.expectGone(allOf(store));
+        for (const name of names) compared += await session.compare(store, store, name);
+        session.expectGone(await allOf(store));
         store.check({ report: true });
         if (kind.startsWith('memory')) return;
         await Promise.resolve(store.close());
         for (const name of readdirSync(dir)) session.expectGone(readFileSync(joinPath(dir, name), 'latin1'));
         store = (await open(dir)) as unknown as Store & Readable;
-        for (const name of names) session.compare(store, store, name);
+        for (const name of names) await session.compare(store, store, name);
         store.check({ report: true });
       } finally {
         await Promise.resolve(store.close());

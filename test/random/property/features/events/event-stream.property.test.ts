@@ -54,12 +54,16 @@ function expectedData(
   return taken.some(({ offset }) => offset < floor) ? 'OffsetCompacted' : taken.map(({ data }) => data);
 }
 
+function codeOf(error: unknown): string {
+  if (error instanceof MemoirError) return error.code;
+  throw error;
+}
+
 function dataOf(read: () => Iterable<{ readonly data: object }>): unknown {
   try {
     return Array.from(read(), ({ data }) => data);
   } catch (error) {
-    if (error instanceof MemoirError) return error.code;
-    throw error;
+    return codeOf(error);
   }
 }
 
@@ -95,7 +99,7 @@ class Model {
       reopen?: true;
     };
     if (one.emit !== undefined) await this.#emit(one.emit, one.wait, one.fails);
-    if (one.read !== undefined) this.#read(one.read, one.range, one.added);
+    if (one.read !== undefined) await this.#read(one.read, one.range, one.added);
     if (one.compact !== undefined) this.#store.compact(Math.max(0, this.#store.head - one.compact));
     if (one.save === true) await this.#store.saveSnapshot();
     if (one.reopen !== true) return;
@@ -128,15 +132,14 @@ class Model {
     return this.#events.filter((event) => event.stream === name);
   }
 
-  #read(name: string, asked: StreamRange, added: number): void {
-    const { floor, head } = this.#store;
+  async #read(name: string, asked: StreamRange, added: number): Promise<void> {
+    const { retainedFrom: floor, head } = this.#store;
     const all = this.#of(name);
     const committed = all.filter(({ offset }) => offset <= head);
     const reader = this.#store.stream(name);
     expect(reader.head).toBe(committed.length);
-    const first = committed.find(({ offset }) => offset >= floor);
-    expect(reader.floor).toBe(first?.position ?? (floor === 1 ? 1 : committed.length + 1));
-    expect(dataOf(() => reader.read(asked))).toEqual(expectedData(committed, floor, asked));
+    // A dry run cannot wait for this log.
+    const inMemory = head - this.#store.stats().log.batches + 1;
     this.#store.with((tx) => {
       const data = Array.from({ length: added }, () => tx.emit('Named', { name }, { stream: name }).data);
       const uncommitted = data.map((one, i) => ({
@@ -148,8 +151,17 @@ class Model {
       const inTransaction = tx.stream(name);
       expect(inTransaction.head).toBe(all.length + added);
       tx.emit('Named', { name: 'after the read was opened' }, { stream: name });
-      expect(dataOf(() => inTransaction.read(asked))).toEqual(expectedData([...all, ...uncommitted], floor, asked));
+      expect(dataOf(() => inTransaction.read(asked))).toEqual(expectedData([...all, ...uncommitted], inMemory, asked));
     });
+    const [position, data] = await Promise.all([
+      reader.floor,
+      Array.fromAsync(reader.read(asked), (event) => event.data).catch(codeOf),
+    ]);
+    // Batches that are written during the read can move the start of the log.
+    const floors = Array.from({ length: this.#store.retainedFrom - floor + 1 }, (_, i) => floor + i);
+    const firstFrom = (oldest: number) => committed.find(({ offset }) => offset >= oldest)?.position;
+    expect(floors.map((one) => firstFrom(one) ?? committed.length + 1)).toContain(position);
+    expect(floors.map((one) => expectedData(committed, one, asked))).toContainEqual(data);
   }
 
   async end(): Promise<void> {

@@ -7,14 +7,14 @@ import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
-import { createStore, table, type Store } from '../../../../../src/entries/index.js';
+import { createStore, table, type NoEvents, type Store } from '../../../../../src/entries/index.js';
 import { runs } from '../../../../support/setup/runs.js';
 
 const Guest = t.strict({ id: t.number, seat: t.number, tags: t.array(t.string) });
 const tables = { guests: table(Guest, { primaryKey: 'id', indexes: { bySeat: { on: ['seat'], unique: true } } }) };
 const writes = fc.array(fc.record({ id: fc.nat(4), seat: fc.nat(4), tags: fc.subarray(['a', 'b']) }));
 
-function seat(store: Store<typeof tables>, guest: t.TypeOf<typeof Guest>): void {
+function seat(store: Store<typeof tables, NoEvents, boolean>, guest: t.TypeOf<typeof Guest>): void {
   store.transact((tx) => {
     for (const other of tx.guests.scan()) if (other.seat === guest.seat) tx.guests.delete(other.id);
     tx.guests.put(guest);

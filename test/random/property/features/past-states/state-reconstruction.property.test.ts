@@ -14,6 +14,7 @@ import {
   openStore,
   table,
   type DurableStore,
+  type NoEvents,
   type Store,
   type Transaction,
   type View,
@@ -93,23 +94,23 @@ class Model {
   }
 
   /** Compares up to `most` states with the expected rows. */
-  check(store: CheckedStore, checkpointEvery: number, most: number): void {
-    const { head, floor } = store;
+  async check(store: CheckedStore, checkpointEvery: number, most: number): Promise<void> {
+    const { head, retainedFrom: floor } = store;
     const count = head - floor + 2;
     for (let i = 0; i < Math.min(count, most); i++) {
       this.#position += this.#stride;
       const offset = floor - 1 + (((this.#position % count) + count) % count);
-      const db = store.asOf(offset);
+      const db = await store.asOf(offset);
       expect(db.offset).toBe(offset);
       this.compare({ db, state: this.states.get(offset)! });
       db.close();
     }
-    if (floor > 1) expect(codeOf(() => store.asOf(floor - 2))).toBe('OffsetCompacted');
+    if (floor > 1) await expect(async () => store.asOf(floor - 2)).rejects.toMatchObject({ code: 'OffsetCompacted' });
     for (const view of this.views) this.compare(view);
     const { checkpoints } = store.stats().history;
     expect(checkpoints).toBeLessThanOrEqual((head - floor + 1) / checkpointEvery + 2);
     for (const key of ['i0', 'i3']) {
-      const changes = store.history('items', key, { from: store.floor }).map(({ offset, after }) => [offset, after]);
+      const changes = (await store.history('items', key, { from: floor })).map(({ offset, after }) => [offset, after]);
       const expected = [...this.states.keys()].filter(
         (offset) =>
           offset >= floor && !isSame(this.states.get(offset)!.get(key), this.states.get(offset - 1)?.get(key)),
@@ -134,7 +135,10 @@ class Model {
   }
 }
 
-type CheckedStore = Pick<Store<typeof tables>, 'asOf' | 'head' | 'floor' | 'history' | 'check' | 'stats'>;
+type CheckedStore = Pick<
+  Store<typeof tables, NoEvents, boolean>,
+  'asOf' | 'head' | 'retainedFrom' | 'history' | 'check' | 'stats'
+>;
 const isSame = (a: unknown, b: unknown): boolean => JSON.stringify(a) === JSON.stringify(b);
 
 /** The code of the error that `run` throws; undefined if it throws none. */
@@ -155,8 +159,8 @@ async function runCommonStep(
 ): Promise<void> {
   if (step.pause !== undefined) await pause();
   if (step.openView !== undefined) {
-    const offset = store.floor - 1 + (step.openView % (store.head - store.floor + 2));
-    model.views.push({ db: store.asOf(offset), state: model.states.get(offset)! });
+    const offset = store.retainedFrom - 1 + (step.openView % (store.head - store.retainedFrom + 2));
+    model.views.push({ db: await store.asOf(offset), state: model.states.get(offset)! });
   }
   if (step.closeView !== undefined && model.views.length > 0)
     model.views.splice(step.closeView % model.views.length, 1)[0]!.db.close();
@@ -186,10 +190,10 @@ it('asOf returns every retained state of a store that is reopened on its log', a
       } else if ('write' in step) {
         for (const one of step.write) await store.transact(model.apply(one, store.head));
       } else await runCommonStep(store, model, step);
-      model.check(store, options.history.checkpointEvery, STATES_PER_STEP);
+      await model.check(store, options.history.checkpointEvery, STATES_PER_STEP);
     }
     await store.close();
-    model.check(store, options.history.checkpointEvery, Infinity);
+    await model.check(store, options.history.checkpointEvery, Infinity);
   });
   await fc.assert(property, { numRuns: runs(40) });
 });
@@ -220,7 +224,10 @@ it('asOf returns every retained state of a store whose indexes change, and which
         }
         if (step.schema === 'restore') {
           await store.restore(await store.snapshot().toBytes(), { lineage: 'another' });
-          expect([store.floor, store.stats().history]).toMatchObject([store.head + 1, { checkpoints: 0, made: 0 }]);
+          expect([store.retainedFrom, store.stats().history]).toMatchObject([
+            store.head + 1,
+            { checkpoints: 0, made: 0 },
+          ]);
           for (const view of model.views.splice(0)) model.compare(view);
           // A restored store has its current indexes at all offsets.
           model.indexedSince = isIndexed ? 0 : model.indexedSince;
@@ -228,9 +235,9 @@ it('asOf returns every retained state of a store whose indexes change, and which
       } else if ('write' in step) {
         for (const one of step.write) store.transact(model.apply(one, store.head));
       } else await runCommonStep(store, model, step);
-      model.check(store, historyOptions.checkpointEvery, STATES_PER_STEP);
+      await model.check(store, historyOptions.checkpointEvery, STATES_PER_STEP);
     }
-    model.check(store, historyOptions.checkpointEvery, Infinity);
+    await model.check(store, historyOptions.checkpointEvery, Infinity);
   });
   await fc.assert(property, { numRuns: runs(40) });
 });

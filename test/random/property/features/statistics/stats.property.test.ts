@@ -55,7 +55,7 @@ it('stats equal the counts of a full traversal', async () => {
         expect(counted.rows).toBe(all.length);
         for (const name of ['primaryKey', 'byRank', 'byTag', 'high'] as const)
           expect(counted.indexes[name].entries).toBe(entries[name]);
-        expect(stats.log.batches).toBe(store.head - store.floor + 1);
+        expect(stats.log.batches).toBe(store.head - store.retainedFrom + 1);
         if (retention !== 'all') continue;
         const changes = Array.from({ length: store.head }, (_, i) => store.batch(i + 1).changes).flat();
         expect(counted.past).toBe(changes.length - new Set(changes.map(({ key }) => key)).size);

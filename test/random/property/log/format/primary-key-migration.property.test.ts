@@ -49,7 +49,9 @@ it('a log opens with the migrated rows, unless two rows of a state have the same
     for (const batch of history) {
       await older.transact((tx) => write(tx.rows, batch));
     }
-    const states = Array.from({ length: older.head + 1 }, (_, offset) => [...older.asOf(offset).rows.scan()]);
+    const states = await Array.fromAsync({ length: older.head + 1 }, async (_, offset) => [
+      ...(await older.asOf(offset)).rows.scan(),
+    ]);
     const snapshot = await readSnapshot(await older.snapshot().toBytes());
     await older.close();
 
@@ -70,11 +72,11 @@ it('a log opens with the migrated rows, unless two rows of a state have the same
     await using store = await openStore({ ...newer, log: medium.plan() });
     expect([...store.now().rows.scan()]).toStrictEqual(load());
     for (const [offset, rows] of migrated.entries())
-      expect([...store.asOf(offset).rows.scan()]).toStrictEqual(
+      expect([...(await store.asOf(offset)).rows.scan()]).toStrictEqual(
         rows.toSorted((x, y) => (keyOf(x) < keyOf(y) ? -1 : 1)),
       );
     for (let offset = 1; offset <= store.head; offset++) {
-      const keys = store.batch(offset).changes.map(({ key }) => String(key));
+      const keys = (await store.batch(offset)).changes.map(({ key }) => String(key));
       expect(new Set(keys).size).toBe(keys.length);
     }
     store.check();
@@ -93,8 +95,8 @@ it('each state before the snapshot from which a log is opened is migrated, or th
       await older.transact((tx) => write(tx.rows, batch));
       if (i === saveAt) await older.saveSnapshot();
     }
-    const migrated = Array.from({ length: older.head + 1 }, (_, offset) =>
-      [...older.asOf(offset).rows.scan()].map(migrate),
+    const migrated = await Array.fromAsync({ length: older.head + 1 }, async (_, offset) =>
+      [...(await older.asOf(offset)).rows.scan()].map(migrate),
     );
     const [saved = 0] = medium.snapshots.keys();
     await older.close();
@@ -106,7 +108,7 @@ it('each state before the snapshot from which a log is opened is migrated, or th
     if (migrated.some(hasEqualKeys) && (await errorCode(opening)) === 'SchemaIncompatible') return;
     await using store = await opening;
     for (const [offset, rows] of [...migrated.entries()].toReversed()) {
-      const actual = scanned(() => store.asOf(offset));
+      const actual = await scanned(store.asOf(offset));
       if (actual === 'SchemaIncompatible') {
         expect(migrated.some(hasEqualKeys)).toBe(true);
         rejected++;
@@ -134,10 +136,10 @@ const errorCode = (opening: Promise<unknown>): Promise<unknown> =>
     (error: unknown) => (error as MemoirError).code,
   );
 
-/** The rows of a view, or the code of the error that opening it throws. */
-function scanned(open: () => { readonly rows: { scan(): Iterable<New> } }): readonly New[] | string {
+/** The rows of a view, or the code of the error that opening it rejects with. */
+async function scanned(view: Promise<{ readonly rows: { scan(): Iterable<New> } }>): Promise<readonly New[] | string> {
   try {
-    return [...open().rows.scan()];
+    return [...(await view).rows.scan()];
   } catch (error) {
     return error instanceof MemoirError ? error.code : String(error);
   }

@@ -75,7 +75,7 @@ async function transact(store: Opened, one: Step): Promise<void> {
   }
 }
 
-type StoredBatch = ReturnType<Opened['batch']>;
+type StoredBatch = Awaited<ReturnType<Opened['batch']>>;
 
 /** A store, and the batches from which the expected rows are computed. */
 class Scenario {
@@ -105,7 +105,7 @@ class Scenario {
     else if (one === 'rebuild') await this.#rebuildAll();
     else await this.#rebuildTwo();
     const { head } = this.store;
-    const added = Array.from({ length: head - this.history.length }, (_, i) =>
+    const added = await Array.fromAsync({ length: head - this.history.length }, (_, i) =>
       this.store.batch(this.history.length + 1 + i),
     );
     this.history = [...this.history, ...added];
@@ -134,14 +134,14 @@ class Scenario {
   async #rebuildAll(): Promise<void> {
     const { store, versions } = this;
     expect((await store.rebuild(totals(versions.totals))).changes).toEqual([]);
-    if (store.floor > 1)
+    if (store.retainedFrom > 1)
       return expect(store.rebuild(paid(versions.paid))).rejects.toMatchObject({ code: 'OffsetCompacted' });
     expect((await store.rebuild(debts())).changes).toEqual([]);
     expect((await store.rebuild(paid(versions.paid))).changes).toEqual([]);
   }
 
   async #rebuildTwo(): Promise<void> {
-    if (this.store.floor > 1) return;
+    if (this.store.retainedFrom > 1) return;
     const next = { paid: this.versions.paid + 1, totals: this.versions.totals + 1 };
     const [{ offset }] = await Promise.all([
       this.store.rebuild(paid(next.paid)),
@@ -151,7 +151,7 @@ class Scenario {
   }
 
   async #rebuildDuring(writes: readonly Step[]): Promise<void> {
-    if (this.store.floor > 1) return;
+    if (this.store.retainedFrom > 1) return;
     const next = { ...this.versions, paid: this.versions.paid + 1 };
     const rebuilding = this.store.rebuild(paid(next.paid), { sliceMs: 0.001 });
     for (const one of writes) await transact(this.store, one);
@@ -179,9 +179,9 @@ it('projections equal a naive fold of all batches at every offset', async () => 
       for (const one of steps) await scenario.run(one);
       const { store, versions } = scenario;
       store.check({ report: true });
-      const { floor, head } = store;
+      const { retainedFrom: floor, head } = store;
       for (let offset = floor - 1; offset <= head; offset++)
-        expect(found(store.asOf(offset))).toEqual(scenario.expected(offset));
+        expect(found(await store.asOf(offset))).toEqual(scenario.expected(offset));
       const follower = await store.project(totals());
       await follower.waitFor(head);
       expect([...follower.now().totals.scan()]).toEqual([...store.now().totals.scan()]);

@@ -94,6 +94,7 @@ class Scenario {
   #missingInCheckpoint: readonly Missing[] = [];
   #missingAtStart: readonly Missing[] = [];
   #version = 1;
+  #resets = 0;
 
   constructor(options: Settings) {
     this.#settings = options;
@@ -120,7 +121,7 @@ class Scenario {
       this.#faults = { failures: new Map(), rejectsInvalid: false };
       await this.#start();
     }
-    this.verify();
+    await this.verify();
   }
 
   #transact(one: Step & object): void {
@@ -156,7 +157,7 @@ class Scenario {
     this.#follower = undefined;
     this.#missingAtStart = snapshot === undefined ? [] : this.#missingInCheckpoint;
     const { followerKeeps, batches, hold, parkedMax } = this.#settings;
-    const { lineage, floor } = this.#store;
+    const { lineage, retainedFrom: floor } = this.#store;
     const options = { batches, hold, parkedMax, keep: { batches: followerKeeps }, retry: { times: 2, firstMs: 0 } };
     try {
       this.#follower = (await this.#store.project(this.#projection(), {
@@ -177,13 +178,14 @@ class Scenario {
     const follower = this.#follower;
     if (follower === undefined) return;
     const readAll = (): void => {
-      this.#streamed = new Map(Object.entries(this.#actual(follower.head)).map(([name, rows]) => [name, byKey(rows)]));
+      this.#streamed = new Map(Object.entries(this.#rowsIn(follower.now())).map(([name, rows]) => [name, byKey(rows)]));
     };
     readAll();
     follower.changes({ markers: true }).subscribe((item) => {
       if ('marker' in item) {
-        if (item.marker === 'reset') readAll();
-        return;
+        if (item.marker !== 'reset') return;
+        this.#resets++;
+        return readAll();
       }
       for (const { table, before, after } of item.changes) {
         const rows = this.#streamed.get(table)!;
@@ -254,12 +256,9 @@ class Scenario {
     }
   }
 
-  #actual(offset: number): Expected {
-    const view = this.#follower!.asOf(offset) as unknown as Rows & { close(): void };
+  #rowsIn(view: object): Expected {
     const names = Object.keys(this.#expected(this.#follower!.lineage, 0, []));
-    const actual = Object.fromEntries(names.map((name) => [name, [...view[name]!.scan()]]));
-    view.close();
-    return actual;
+    return Object.fromEntries(names.map((name) => [name, [...(view as Rows)[name]!.scan()]]));
   }
 
   #expected(lineage: string, offset: number, missing: readonly Missing[]): Expected {
@@ -267,10 +266,10 @@ class Scenario {
     return (this.#settings.from === 'rows' ? talliesOf : trailsOf)(batches, missing);
   }
 
-  verify(): void {
+  async verify(): Promise<void> {
     const follower = this.#follower;
     if (follower === undefined) return;
-    const { lineage, floor, head, parked, failure } = follower;
+    const { lineage, retainedFrom: floor, head, parked, failure } = follower;
     if (failure !== undefined) {
       expect(failure.code).toMatch(/^(OffsetCompacted|ProjectionFailed)$/u);
       expect(() => follower.now()).toThrow(expect.objectContaining({ cause: failure }) as Error);
@@ -282,25 +281,37 @@ class Scenario {
     for (const { error } of parked) expect(error.code).toBe('ProjectionFailed');
     for (const { offset, change } of this.#missing)
       expect(JSON.stringify(change ?? log[offset - 1]!.changes)).toContain('invalid');
-    for (let offset = floor - 1; offset <= head; offset++) {
-      const missing = this.#missing.filter((one) => one.offset <= offset);
-      const expected = this.#expected(lineage, offset, missing);
-      expect({ offset, ...this.#actual(offset) }).toEqual({ offset, ...expected });
-      expect(follower.stateHash(offset)).toBe(hashOf(this.#projection().name, expected, missing));
-    }
-    const now = Object.entries(this.#actual(head));
+    const now = Object.entries(this.#rowsIn(follower.now()));
     expect(this.#streamed).toEqual(new Map(now.map(([name, rows]) => [name, byKey(rows)])));
+    const states = Array.from({ length: head - floor + 2 }, (_, i) => {
+      const offset = floor - 1 + i;
+      const missing = this.#missing.filter((one) => one.offset <= offset);
+      const rows = this.#expected(lineage, offset, missing);
+      expect(follower.stateHash(offset)).toBe(hashOf(this.#projection().name, rows, missing));
+      return { offset, rows };
+    });
+    const progress = () => [follower.lineage, follower.head, follower.parked.length, follower.failure, this.#resets];
+    const before = progress();
+    const found = await Promise.all(
+      states.map(async ({ offset }) => {
+        using view = await follower.asOf(offset);
+        return { offset, rows: this.#rowsIn(view) };
+      }),
+    ).catch((error: unknown) => error);
+    // The follower keeps folding during these reads.
+    if (progress().some((one, i) => one !== before[i])) return this.verify();
+    expect(found).toEqual(states);
   }
 
   async end(): Promise<void> {
     await this.#catchUp();
-    this.verify();
+    await this.verify();
     this.#follower?.check({ report: true });
     if (this.#follower !== undefined) {
       // With corrected folds, it must equal a follower that never failed.
       await this.#replayCorrected();
       await this.#catchUp();
-      this.verify();
+      await this.verify();
     }
     this.#follower?.close();
     expect(this.#store.holders().filter(({ kind }) => kind === 'cursor')).toEqual([]);

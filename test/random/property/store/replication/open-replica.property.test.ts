@@ -89,7 +89,7 @@ it('a replica that follows a state machine has the same batches and state hashes
         const { head } = fsm.store;
         await replica.store.waitFor(head);
         expect(replica.store.head).toBe(head);
-        const floor = Math.max(fsm.store.floor, replica.store.floor);
+        const floor = Math.max(fsm.store.retainedFrom, replica.store.retainedFrom);
         for (let offset = floor - 1; offset <= head; offset++)
           expect([offset, replica.store.stateHash(offset)]).toEqual([offset, fsm.store.stateHash(offset)]);
         for (let offset = floor; offset <= head; offset++)

@@ -5,7 +5,15 @@ import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
 import { commandOn, Rejection } from '../../../../../src/entries/commands.js';
-import { createStore, openStore, recordedCommand, table, type MemoirError } from '../../../../../src/entries/index.js';
+import {
+  createStore,
+  openStore,
+  recordedCommand,
+  table,
+  type MemoirError,
+  type NoEvents,
+  type Store,
+} from '../../../../../src/entries/index.js';
 import { replay } from '../../../../../src/entries/replay.js';
 import { serve, sessionTables } from '../../../../../src/entries/server.js';
 import { sharedLog } from '../../../../../src/storage/blocks/shared-log.js';
@@ -88,7 +96,7 @@ it('a replay lists the fields where a command that was originally a no-op overwr
       const { overwrites = [] } = await replay(store, { onto, commands, to });
       using before = store.asOf(to - 1);
       using after = store.asOf(to);
-      const expected = onto.batch(to).changes.flatMap((change) => {
+      const expected = (await onto.batch(to)).changes.flatMap((change) => {
         if ((change.table !== 'a' && change.table !== 'b') || change.kind !== 'update') return [];
         const stored = [before, after].map((view) => view[change.table].get(change.key));
         return (['x', 'y'] as const)
@@ -110,7 +118,7 @@ it('a merge gives the rows of a store with the fixed handlers, or is refused', a
   const seen = { corrected: 0, caughtUp: 0, refused: 0 };
   const property = fc.property(life, async ({ handlers, fix, before, between, during, ...how }) => {
     const fixed = releaseOf(handlers.with(0, handlers[0]!.toSpliced(fix.at, 1, fix.statement)));
-    const stores = (await processes(how.isShared)) as ReturnType<typeof createStore<typeof tables>>[];
+    const stores = (await processes(how.isShared)) as Store<typeof tables, NoEvents, boolean>[];
     const store = stores[0]!;
     const wrong = senderTo(stores.at(-1)!, releaseOf(handlers));
     const senders = [senderTo(store, fixed), wrong];
@@ -136,10 +144,10 @@ it('a merge gives the rows of a store with the fixed handlers, or is refused', a
       using right = createStore({ tables });
       const post = senderTo(right, fixed);
       for (let offset = 1; offset < merged.offset; offset++) {
-        const { id: given, name, input } = recordedCommand(store.batch(offset))!;
+        const { id: given, name, input } = recordedCommand(await store.batch(offset))!;
         await post({ id: given, name, input });
       }
-      using view = store.asOf(merged.offset);
+      using view = await store.asOf(merged.offset);
       for (const name of ['a', 'b'] as const) expect([...view[name].scan()]).toEqual([...right.now()[name].scan()]);
       if (merged.changes.length > 0)
         seen[how.catchUp && merged.offset > to + between.length + 1 ? 'caughtUp' : 'corrected']++;

@@ -258,7 +258,7 @@ describe('a live query', () => {
     const { store, put } = open({ keep: { batches: 0 } });
     const results = resultsOf(store.live((db) => ids(db.items.scan('byN'))));
     for (let n = 3; n > 0; n--) put(`k${n}`, n);
-    expect([results, store.holders(), store.floor]).toEqual([['', 'k3', 'k2 k3', 'k1 k2 k3'], [], 4]);
+    expect([results, store.holders(), store.retainedFrom]).toEqual([['', 'k3', 'k2 k3', 'k1 k2 k3'], [], 4]);
   });
 
   it('sees the writes of an earlier subscriber, and runs once for them', () => {

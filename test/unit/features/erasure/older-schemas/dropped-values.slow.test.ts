@@ -19,7 +19,7 @@ const note = (said: string) => (store: Store) =>
 const notesAt =
   (...offsets: number[]) =>
   (store: Store) =>
-    offsets.map((offset) => store.batch(offset).meta['note']);
+    Array.fromAsync(offsets, async (offset) => (await store.batch(offset)).meta['note']);
 const save = (store: Store) => store.saveSnapshot();
 
 describe.each([false, true])('an erasure after a drop, with snapshots: %s', (snapshots) => {
@@ -84,7 +84,7 @@ describe.each([false, true])('an erasure after a drop, with snapshots: %s', (sna
     const last = users({ post: z.email().optional(), mail: z.email().optional(), home: z.any().optional() });
     await run(last, erase({ fields: { mail: undefined, home: undefined } }));
     expect(bytes()).not.toContain('SECRET');
-    expect(await run(last, (store) => store.batch(1).changes[0]!.after)).toEqual({ id: 'u1' });
+    expect(await run(last, async (store) => (await store.batch(1)).changes[0]!.after)).toEqual({ id: 'u1' });
     expect(await run(users({}), rowsOf('users'))).toEqual([{ id: 'u1' }]);
   });
 

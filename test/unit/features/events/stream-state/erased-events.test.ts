@@ -77,7 +77,7 @@ it('an erasure removes the values from files that were written with an older ver
   const open = () => openStore({ ...options, events: { Mailed, Weighed: Next }, log: log() });
   const store = await open();
   await eraseAsAdvised(store, row, { texts: [ADA] });
-  expect([...store.stream('all').read()]).toMatchObject(ERASED);
+  expect(await Array.fromAsync(store.stream('all').read())).toMatchObject(ERASED);
   await store.close();
   for (const file of readdirSync(dir))
     expect(readFileSync(join(dir, file), 'latin1')).not.toMatch(/ada@example|"kg":7[01]/);
@@ -85,7 +85,7 @@ it('an erasure removes the values from files that were written with an older ver
   for (const isFromLog of [false, true]) {
     if (isFromLog) for (const file of readdirSync(dir)) if (file.startsWith('snapshot-')) rmSync(join(dir, file));
     await using again = await open();
-    expect([...again.stream('all').read()]).toMatchObject(ERASED);
+    expect(await Array.fromAsync(again.stream('all').read())).toMatchObject(ERASED);
     expect(again.stateHash()).toBe(store.stateHash());
     again.check();
   }

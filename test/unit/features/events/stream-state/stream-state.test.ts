@@ -11,7 +11,7 @@ import {
   openStore,
   readSnapshot,
 } from '../../../../../src/entries/index.js';
-import type { EventStream, Snapshot, Transaction } from '../../../../../src/entries/index.js';
+import type { AsyncEventStream, EventStream, Snapshot, Transaction } from '../../../../../src/entries/index.js';
 import { sharedLog } from '../../../../../src/entries/log-shared.js';
 import { BlockMedium } from '../../../../support/logs/memory-block-store.js';
 import { MemoryMedium } from '../../../../support/logs/memory-byte-log.js';
@@ -35,6 +35,8 @@ const pay = <R>(store: { transact(body: (tx: Tx) => number): R }, stream: string
   store.transact((tx) => decideOn(tx, stream, account, cents).state);
 const centsIn = (stream: EventStream<typeof events>, range = {}) =>
   Array.from(stream.read(range), ({ data }) => data.cents);
+const loggedCentsIn = (stream: AsyncEventStream<typeof events>, range = {}) =>
+  Array.fromAsync(stream.read(range), ({ data }) => data.cents);
 const snapshotOf = async (store: { snapshot(): Snapshot }, codec = json) =>
   readSnapshot(await store.snapshot().toBytes(), { codec });
 
@@ -53,7 +55,7 @@ describe('a stream that is state', () => {
           meta: { actor: 'ada' },
           ...(cents === 2 && { id: 'second' }),
         });
-    expect([stores[0]!.floor, stores[0]!.stream('a').floor]).toEqual([3, 1]);
+    expect([stores[0]!.retainedFrom, stores[0]!.stream('a').floor]).toEqual([3, 1]);
     expect([...stores[0]!.stream('a').read()]).toStrictEqual([...stores[1]!.stream('a').read()]);
   });
 
@@ -209,14 +211,16 @@ describe('with a log', () => {
     const medium = new MemoryMedium();
     const store = await openStore({ ...on, log: medium.plan() });
     await pay(store, 'a', 1);
+    const unblock = medium.blockWrites();
     const pending = [pay(store, 'a', 2), store.transact((tx) => tx.stream('a').truncate(2)), pay(store, 'a', 4)];
-    expect(centsIn(store.stream('a'))).toEqual([1]);
+    expect(await loggedCentsIn(store.stream('a'))).toEqual([1]);
+    unblock();
     expect((await Promise.all(pending)).at(-1)).toMatchObject({ result: 6 });
     await store.close();
     const error = await rejectionOf(openStore({ ...base, log: medium.plan() }));
     expect(error).toMatchObject({ code: 'SchemaIncompatible', message: expect.stringMatching(/streamsAsState/) });
     await using again = await openStore({ ...on, log: medium.plan() });
-    expect([centsIn(again.stream('a')), again.stateHash()]).toEqual([[2, 4], store.stateHash()]);
+    expect([await loggedCentsIn(again.stream('a')), again.stateHash()]).toEqual([[2, 4], store.stateHash()]);
   });
 
   it('reads events from the log if they were emitted before streamsAsState was enabled', async () => {
@@ -226,11 +230,11 @@ describe('with a log', () => {
     await before.close();
     await using store = await openStore({ ...on, log: medium.plan() });
     expect(await pay(store, 'a', 4)).toMatchObject({ result: 7, sequences: { 'memoir.setting.streams.': 3 } });
-    expect(centsIn(store.stream('a'), { reverse: true, limit: 2 })).toEqual([4, 2]);
+    expect(await loggedCentsIn(store.stream('a'), { reverse: true, limit: 2 })).toEqual([4, 2]);
     const copy = create({ snapshot: await snapshotOf(store) });
     expect([copy.stream('a').floor, errorOf(() => pay(copy, 'a', 1)).code]).toEqual([3, 'OffsetCompacted']);
     await store.transact((tx) => tx.stream('a').truncate(2));
-    expect(centsIn(store.stream('a'))).toEqual([2, 4]);
+    expect(await loggedCentsIn(store.stream('a'))).toEqual([2, 4]);
   });
 
   it('is the same in a replica, which needs the option', () => {
@@ -255,7 +259,7 @@ describe('with a log', () => {
     await Promise.all([pay(one, 'a', 1), pay(two, 'a', 1), pay(one, 'a', 1)]);
     await two.transact((tx) => tx.stream('a').truncate(2));
     for (const store of [one, without]) await store.waitFor(two.head);
-    expect([centsIn(one.stream('a')), one.stateHash()]).toEqual([[1, 1], two.stateHash()]);
+    expect([await loggedCentsIn(one.stream('a')), one.stateHash()]).toEqual([[1, 1], two.stateHash()]);
     const write = async () => without.transact((tx) => tx.accounts.put({ id: 'a', cents: 1 }));
     expect((await rejectionOf(write())).code).toBe('SchemaIncompatible');
   });
@@ -307,7 +311,8 @@ describe('events of the state whose type has changed', () => {
     const copy = create({ events: changed, snapshot: await snapshotOf(old) });
     await old.close();
     await using store = await openStore({ ...on, events: changed, log: medium.plan() });
-    for (const one of [copy, store]) expect([...one.stream('a').read()]).toMatchObject(expected);
+    expect([...copy.stream('a').read()]).toMatchObject(expected);
+    expect(await Array.fromAsync(store.stream('a').read())).toMatchObject(expected);
     expect(copy.stateHash()).toBe(store.stateHash());
     expect((await snapshotOf(copy)).stateHash).toBe(copy.stateHash());
   });

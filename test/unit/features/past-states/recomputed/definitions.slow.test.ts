@@ -57,9 +57,7 @@ describe('a recomputed past', () => {
     });
     await using store = await open({ projections, migrate, upgrades: [addBob] });
     const emailsAt = async (offset: number) =>
-      (await store.diffAsync(0, offset))
-        .filter((change) => (change.table as string) === 'emails')
-        .map(({ key }) => key);
+      (await store.diff(0, offset)).filter((change) => (change.table as string) === 'emails').map(({ key }) => key);
     expect([await emailsAt(2), await emailsAt(store.head)]).toEqual([['migrated'], ['migrated', 'upgraded']]);
   });
 
@@ -133,7 +131,7 @@ describe('a recomputed past', () => {
     using fork = await store.fork({ at: 1 });
     const { counts } = await replay(store, { onto: fork, commands });
     expect(counts.differentBatches).toBe(0);
-    expect(fork.history('totals', 'ada').map(({ after }) => after?.cents)).toEqual([2, 42, 642]);
+    expect((await fork.history('totals', 'ada')).map(({ after }) => after?.cents)).toEqual([2, 42, 642]);
     await store.merge(fork);
 
     using draft = await store.fork({ at: 1 });

@@ -77,38 +77,38 @@ describe('a recomputed past', () => {
   it('changes with store.rebuild, while an open view keeps its rows', async () => {
     const ledger = ledgerInFolder();
     await using store = await ledger.deploy([recorded(0), { version: 1 }]);
-    using view = store.asOf(25);
+    using view = await store.asOf(25);
     await store.rebuild(projectionsOf(2)[3]);
     await expectSamePast(store, ledger.oracle(2, store.head), ['postings']);
     expect([...view.postings.scan()]).toEqual([...ledger.oracle(1, 25).now().postings.scan()]);
   });
 
-  it('is folded by synchronous readers and forks of a folder, and leaves batches as recorded', async () => {
+  it('is folded by the reads of the past and forks of a folder, and leaves batches as recorded', async () => {
     const ledger = ledgerInFolder();
     await using store = await ledger.deploy([recorded(1), recorded(2), { version: 2 }]);
     const oracle = ledger.oracle(2, store.head);
-    const read = (one: typeof store | typeof oracle) => [
-      one.asOf(20).balances.last('byCents'),
-      one.history('peaks', 'a1').map(({ after }) => after),
-      Array.from(one.steps(), ({ view }) => view.balances.get('a2')),
-      new Set(one.diff(5, 50)),
+    const read = async (one: typeof store | typeof oracle) => [
+      (await one.asOf(20)).balances.last('byCents'),
+      (await (one as typeof store).history('peaks', 'a1')).map(({ after }) => after),
+      await Array.fromAsync(one.steps(), ({ view }) => view.balances.get('a2')),
+      new Set(await one.diff(5, 50)),
     ];
-    expect(read(store)).toEqual(read(oracle));
+    expect(await read(store)).toEqual(await read(oracle));
     using fork = await store.fork({ at: 20 });
     expect([...fork.now().peaks.scan()]).toEqual([...oracle.asOf(20).peaks.scan()]);
-    expect(Array.from(store.steps({ to: 30 }), ({ batch }) => batch.changes)).toEqual(
+    expect(await Array.fromAsync(store.steps({ to: 30 }), ({ batch }) => batch.changes)).toEqual(
       Array.from(ledger.oracle(1, 30).steps(), ({ batch }) => batch.changes),
     );
   });
 
-  it('needs an asynchronous read on a shared log, whatever is cached', async () => {
+  it('is in the view that `asOf` opens on a shared log', async () => {
     const ledger = ledgerInDatabase();
     await (await ledger.deploy([recorded(2)])).close();
     await using store = await ledger.open({ version: 2 });
     await balancesAt(store, 29);
-    using view = store.asOf(29);
+    using view = await store.asOf(29);
     expect(view.accounts.size).toBeGreaterThan(0);
-    expect(() => view.balances).toThrow(expect.objectContaining({ reason: 'AsyncReadNeeded' }));
+    expect([...view.balances.scan()]).toEqual([...ledger.oracle(2, 29).now().balances.scan()]);
   });
 
   it('stays exact while a release without the option writes to the same log', async () => {
@@ -138,7 +138,7 @@ describe('without the first batches', () => {
     await using deployed = await compacted();
     const { store, oracle } = deployed;
     await expect(balancesAt(store, 20)).rejects.toMatchObject(REFUSAL);
-    await expect(store.historyAsync('balances', 'a1', { from: 20 })).rejects.toMatchObject(REFUSAL);
+    await expect(store.history('balances', 'a1', { from: 20 })).rejects.toMatchObject(REFUSAL);
     await expect(store.fork({ at: 20 })).rejects.toMatchObject(REFUSAL);
     await expectSamePast(store, oracle, ['balances', 'peaks'], 34);
   });
@@ -151,11 +151,11 @@ describe('without the first batches', () => {
   it('a diff is refused for the tables that cannot be recomputed', async () => {
     await using deployed = await compacted();
     const { store, oracle } = deployed;
-    await expect(store.diffAsync(12, 60)).rejects.toMatchObject(REFUSAL);
+    await expect(store.diff(12, 60)).rejects.toMatchObject(REFUSAL);
     const tables = ['accounts', 'owners'];
     const others = oracle.diff(12, 60).filter(({ table }) => tables.includes(table));
-    expect(new Set(store.diff(12, 60, { tables: tables as never }))).toEqual(new Set(others));
-    expect(store.history('balances', 'a1', { from: 32 }).map(({ after }) => after)).toEqual(
+    expect(new Set(await store.diff(12, 60, { tables: tables as never }))).toEqual(new Set(others));
+    expect((await store.history('balances', 'a1', { from: 32 })).map(({ after }) => after)).toEqual(
       oracle.history('balances', 'a1', { from: 32 }).map(({ after }) => after),
     );
   });

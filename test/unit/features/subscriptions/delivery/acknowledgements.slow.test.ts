@@ -31,7 +31,7 @@ it('advances the position only over contiguously acknowledged messages, and rede
   const { store, open } = await folderWith(4);
   const first = subscribe(store, BROKER, { isHolding: true });
   await first.gets('1: insert k1', '2: insert k2', '3: insert k3', '4: insert k4');
-  expect(first.messages[0]).toMatchObject({ ...store.batch(1), lineage: store.lineage });
+  expect(first.messages[0]).toMatchObject({ ...(await store.batch(1)), lineage: store.lineage });
   for (const i of [3, 1, 0, 0]) first.messages[i]!.ack();
   first.unsubscribe();
   expect(store.consumers()).toMatchObject([{ name: 'broker', offset: 2 }]);

@@ -25,7 +25,7 @@ describe('a node with a folder', () => {
     const add = commandOn(v1.tables)(Job, () => expect.unreachable());
     const again = await open('n2', { ...v1, commands: { ...v1.commands, add } });
     expect(await idsOf(again)).toEqual(['a', 'b']);
-    expect(again.store.asOf(again.offsetOf(first.index)).jobs.size).toBe(1);
+    expect((await again.store.asOf(again.offsetOf(first.index))).jobs.size).toBe(1);
     const from = { lineage: n1.store.lineage, offset: first.offset + 1 };
     expect(await firstValueFrom(again.store.changes({ from }))).toMatchObject({ changes: [{ key: 'b' }] });
     expect(errors).toEqual([]);
@@ -73,7 +73,7 @@ describe('a node with a folder', () => {
     const again = await open('n3');
     await n2.deleteHistory(index);
     expect(holders()).toEqual([]);
-    expect([n2.offsetOf(index), again.store.asOf(offset).jobs.size]).toEqual([offset, 1]);
+    expect([n2.offsetOf(index), (await again.store.asOf(offset)).jobs.size]).toEqual([offset, 1]);
     expect(() => again.offsetOf(index - 1)).toThrow('compacted');
     await expect(n2.deleteHistory(1e6)).rejects.toMatchObject({ code: 'OffsetInvalid' });
   });

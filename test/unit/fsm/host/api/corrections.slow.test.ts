@@ -59,7 +59,9 @@ describe('undo and merge in a cluster', () => {
     await expect.poll(() => follower().read((db) => [db.holds.size, db.totals.get('ada')])).toEqual([0, ada(7)]);
     const joined = await restart('n4');
     await joined.read(() => undefined);
-    expect([...joined.store.stream('account-ada').read()]).toMatchObject([{ position: 2, data: ada(-100) }]);
+    expect(await Array.fromAsync(joined.store.stream('account-ada').read())).toMatchObject([
+      { position: 2, data: ada(-100) },
+    ]);
     await expect.poll(states).toBe(1);
     expect(errors).toEqual([]);
   });

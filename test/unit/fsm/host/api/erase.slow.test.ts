@@ -79,7 +79,7 @@ it('erases from rows, events, records and projections of all nodes, and loses no
   await Promise.all(writers);
   expect(receipt).toMatchObject({ kept: [], refolded: ['seen'], offset: n2.store.lastErasure });
   expect(receipt.notReached.join()).toMatch(/backups.*LineageChanged/);
-  expect(n2.store.batch(receipt.offset).meta).toMatchObject({ actor: 'clerk', erases: ADA });
+  expect((await n2.store.batch(receipt.offset)).meta).toMatchObject({ actor: 'clerk', erases: ADA });
   await n3.close();
   await expectErased(n1, n2, await open('n3', release), await open('n4', release));
   expect([(await idsOf(inMemory)).length, (await hashesOf(n1, inMemory)).size, errors]).toEqual([count, 1, []]);

@@ -18,8 +18,11 @@ it('a node merges many entries into its snapshot when it restarts, and keeps the
     await node.run('remove', `0.${round}`);
   }
   const pastOf = (one: TestNode) =>
-    [0, 1, 150, 4000].map((n) => [one.stateHash(first.index + n), one.store.asOf(first.offset + n).jobs.size]);
-  const past = pastOf(node);
+    Array.fromAsync([0, 1, 150, 4000], async (n) => [
+      one.stateHash(first.index + n),
+      (await one.store.asOf(first.offset + n)).jobs.size,
+    ]);
+  const past = await pastOf(node);
   const hashes = await hashesOf(node);
   const { appliedIndex } = node;
   await node.close();
@@ -29,7 +32,7 @@ it('a node merges many entries into its snapshot when it restarts, and keeps the
   onTestFinished(() => load.mockRestore());
   const restarted = await open('n1');
   expect(load.mock.settledResults).toMatchObject([{ type: 'fulfilled' }]);
-  expect(pastOf(restarted)).toEqual(past);
+  expect(await pastOf(restarted)).toEqual(past);
   expect(new Set([restarted.stateHash(appliedIndex)])).toEqual(hashes);
   expect(errors).toEqual([]);
 });

@@ -285,8 +285,8 @@ describe("a release with rebuild: 'online'", () => {
     await built('totals');
     using fork = await leader().store.fork({ at });
     expect(fork.now().totals.get('ada')).toEqual(ada(200));
-    const read = () => leader().store.asOf(at).totals.get('ada');
-    if (past === 'recorded') expect(read).toThrow('is not up to date');
-    else expect(read()).toEqual(ada(200));
+    const read = async () => (await leader().store.asOf(at)).totals.get('ada');
+    if (past === 'recorded') await expect(read()).rejects.toThrow('is not up to date');
+    else expect(await read()).toEqual(ada(200));
   });
 });

@@ -80,10 +80,10 @@ it('waits for a rebuild without filling the log, even if the handler catches its
   await deploy({ commands, rebuild: 'online', projections: [failing] });
   const { offset } = await leader().run('later' as never, null as never);
   const { store } = leader();
-  const firings = () =>
-    Array.from({ length: store.head - offset }, (_, i) => store.batch(offset + i + 1).meta)
-      .filter((meta) => meta['command'] === 'memoir.fire-timer')
-      .map((meta) => meta['outcome']);
+  const firings = async () =>
+    (await Array.fromAsync({ length: store.head - offset }, (_, i) => store.batch(offset + i + 1)))
+      .filter(({ meta }) => meta['command'] === 'memoir.fire-timer')
+      .map(({ meta }) => meta['outcome']);
   await expect.poll(firings).toEqual(['skipped']);
   for (let i = 0; i < 5; i++) await leader().run('pay', ada(1));
   isBroken = false;

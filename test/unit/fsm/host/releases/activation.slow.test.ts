@@ -58,9 +58,9 @@ describe.each([false, true])('a release (folders: %s)', (hasFolders) => {
     await expect.poll(() => seen).toMatchObject([false, false, false, true].map((urgent) => ({ urgent })));
     expect(await nodes[2].read((db) => db.jobs.get('a'))).toEqual({ id: 'a', name: 'web', urgent: false });
     expect((await hashesOf(...nodes)).size).toBe(1);
-    const past = () => n1.store.asOf(n1.offsetOf(first.index)).jobs.size;
-    if (hasFolders) expect(past()).toBe(1);
-    else expect(past).toThrow('compacted');
+    const past = async () => (await n1.store.asOf(n1.offsetOf(first.index))).jobs.size;
+    if (hasFolders) expect(await past()).toBe(1);
+    else await expect(past()).rejects.toThrow('compacted');
     expect(errors).toEqual([]);
   });
 
@@ -201,7 +201,7 @@ describe('the definitions of the active release', () => {
   it('have digests that no version of memoir may change', async () => {
     const node = await testCluster().open('n1', v2);
     await node.read(() => {});
-    expect(node.store.batch(1).sequences).toMatchInlineSnapshot(`
+    expect((await node.store.batch(1)).sequences).toMatchInlineSnapshot(`
       {
         "memoir.setting.release": 2,
         "memoir.setting.release-since": 0,
@@ -275,7 +275,7 @@ it('converts again after a crash between the batch of an activation and its snap
   await crashing.close();
   const node = await open('n1', upgrading);
   expect([node.status().release, node.store.now().jobs.get('a')!.urgent]).toEqual([2, false]);
-  expect(node.store.asOf(node.offsetOf(index) - 1).jobs.size).toBe(0);
+  expect((await node.store.asOf(node.offsetOf(index) - 1)).jobs.size).toBe(0);
 });
 
 it('waits with a release that lacks an effect until its deliveries are made', async () => {

@@ -54,10 +54,9 @@ const counting = { initialState: () => 0, evolve: (count: number) => count + 1 }
 const attempt = async (read: () => unknown): Promise<unknown> => await read();
 
 const READS: Readonly<Record<string, (store: Store, type: Type, at: number) => unknown>> = {
-  batch: (store, _, at) => store.batch(at).events,
-  steps: (store, _, at) => Array.from(store.steps({ from: at, to: at }), ({ batch }) => batch.events),
-  stream: (store, type) => [...store.stream(type).read()],
-  streamAsync: async (store, type) => [...(await store.streamAsync(type)).read()],
+  batch: async (store, _, at) => (await store.batch(at)).events,
+  steps: (store, _, at) => Array.fromAsync(store.steps({ from: at, to: at }), ({ batch }) => batch.events),
+  stream: (store, type) => Array.fromAsync(store.stream(type).read()),
   deciderStateAt: (store, type, at) => deciderStateAt(store, at, type, counting),
   changes: (store, type, from) => firstValueFrom(store.changes({ from, events: [type] })),
   follow: (store, type, from) => store.follow({ from, events: [type] }).return!(),
@@ -81,8 +80,8 @@ describe('the events of a node', () => {
     const { store, offsets } = await beforeActivation(aliased);
     for (const read of [() => store.changes(), () => store.fork()])
       await expect(attempt(read)).rejects.toMatchObject(refusal);
-    expect(store.batch(offsets.Paid).changes).toEqual([]);
-    expect([store.stream('Paid').head, store.stream('Paid').floor]).toEqual([1, 1]);
+    expect((await store.batch(offsets.Paid)).changes).toEqual([]);
+    expect([store.stream('Paid').head, await store.stream('Paid').floor]).toEqual([1, 1]);
     await store.follow({ tables: ['notes'] }).return!();
   });
 

@@ -73,21 +73,14 @@ const READS: Readonly<Record<string, (store: Store, name: Name, at: number) => u
   live: (store, name) => firstValueFrom(store.live((db) => db[name].size)),
   'a live query': (store, name) => firstValueFrom(store.live(queryOn(tables)(name as 'notes'))),
   snapshotThenFollow: (store, name) => store.snapshotThenFollow((db) => db[name].size),
-  asOf: (store, name, at) => store.asOf(at)[name].size,
-  asOfAsync: async (store, name, at) => (await store.asOfAsync(at))[name].size,
+  asOf: async (store, name, at) => (await store.asOf(at))[name].size,
   readAt: (store, name, at) => readAt(store, at, (db) => db[name].size),
   'readAt with a projection': (store, name, at) => readAt(store, at, () => 0, { projections: [counter(name)] }),
   timeline: (store, name, at) => firstValueFrom(timeline(store, (db) => db[name].size, { from: at })),
   firstWhere: (store, name, from) => store.firstWhere((db) => db[name].size, { from }),
-  firstWhereAsync: (store, name, from) => store.firstWhereAsync((db) => db[name].size, { from }),
-  steps: (store, name, from) => Array.from(store.steps({ from }), ({ view }) => view[name].size),
-  async stepsAsync(store, name, from) {
-    for await (const { view } of store.stepsAsync({ from })) void view[name].size;
-  },
+  steps: (store, name, from) => Array.fromAsync(store.steps({ from }), ({ view }) => view[name].size),
   history: (store, name) => store.history(name, 'bob'),
-  historyAsync: (store, name) => store.historyAsync(name, 'bob'),
   diff: (store, name, at) => store.diff(at - 1, at, { tables: [name] }),
-  diffAsync: (store, name, at) => store.diffAsync(at - 1, at, { tables: [name] }),
   changes: (store, name, from) => firstValueFrom(store.changes({ from, tables: [name] })),
   follow: (store, name, from) => store.follow({ from, tables: [name] }).return!(),
   consume: (store, name) => store.consume(() => undefined, { tables: [name], policy: 'drop' }).close(),
@@ -113,12 +106,12 @@ describe('the store of a node', () => {
 
   it('refuses reads of all tables, and the changes of a batch, but not the rest of the batch', async () => {
     const { store, previous, offset } = await beforeActivation();
-    const [step] = store.steps({ from: offset });
+    const [step] = await Array.fromAsync(store.steps({ from: offset }));
     const batches = [
-      store.batch(offset),
+      await store.batch(offset),
       store.lastBatch()!,
       step!.batch,
-      store.firstWhere((db) => db.notes.size)!.batch!,
+      (await store.firstWhere((db) => db.notes.size))!.batch!,
     ];
     expect(batches.map(({ meta }) => meta['command'])).toEqual(['add', 'add', 'add', 'add']);
     const reads = [
@@ -129,7 +122,7 @@ describe('the store of a node', () => {
     ];
     for (const read of [...reads, ...batches.map((batch) => () => batch.changes)])
       await expect(attempt(read)).rejects.toMatchObject(refusal);
-    expect(previous.batch(offset).changes).toHaveLength(2);
+    expect((await previous.batch(offset)).changes).toHaveLength(2);
   });
 
   it('refuses a new table, and an old view after the activation', async () => {

@@ -89,7 +89,7 @@ const upgradeTo = (steps: readonly Step[], release: number) => ({
 async function statesOf(store: unknown, { name = 'items' }: Step, offsets: readonly number[]) {
   const states = [];
   for (const offset of offsets) {
-    using view = await (store as ReadableStore<Tables>).asOfAsync(offset);
+    using view = await (store as ReadableStore<Tables>).asOf(offset);
     states.push([...view[name]!.scan()]);
   }
   return states;

@@ -64,7 +64,7 @@ it('converts and loads the state once on each node, with the result of a restart
   expect(hashes.size).toBe(1);
   await expect(nodes[0].run('add', { id: 'b', name: 'WEB' })).rejects.toMatchObject({ code: 'UniqueViolation' });
   const { offset } = await nodes[0].run('remove', 'a');
-  expect(nodes[0].store.asOf(offset - 1).jobs.get('a')).toEqual({ id: 'a', name: 'WEB' });
+  expect((await nodes[0].store.asOf(offset - 1)).jobs.get('a')).toEqual({ id: 'a', name: 'WEB' });
   await nodes[0].close();
   expect([(await hashesOf(await reopen(), nodes[1], nodes[2])).size, errors]).toEqual([1, []]);
 });

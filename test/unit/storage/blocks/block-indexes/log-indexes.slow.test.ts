@@ -89,9 +89,8 @@ async function readerOfFilled() {
 }
 
 const historyOf = async (store: Store, id: string, range = {}) =>
-  (await store.historyAsync('cards', id, range)).map(({ after }) => after?.n);
-const streamOf = async (store: Store, id: string) =>
-  Array.from((await store.streamAsync(id)).read(), ({ data }) => data.n);
+  (await store.history('cards', id, range)).map(({ after }) => after?.n);
+const streamOf = (store: Store, id: string) => Array.fromAsync(store.stream(id).read(), ({ data }) => data.n);
 
 it.each([false, true])('reads only the blocks of a row or a stream, with readOnly: %s', async (readOnly) => {
   const { medium, store: writer } = await filled();
@@ -120,8 +119,8 @@ it.each([0, 1])('serves the other callers of a stream when caller %i aborts', as
   const controllers = [0, 1, 2].map(() => new AbortController());
   const outcomes: unknown[] = [];
   const loads = controllers.map(({ signal }) =>
-    store.streamAsync('rare', { signal }).then(
-      (stream) => outcomes.push([...stream.read()].length),
+    Array.fromAsync(store.stream('rare').read({ signal })).then(
+      (found) => outcomes.push(found.length),
       (error: { code: string }) => outcomes.push(error.code),
     ),
   );
@@ -147,7 +146,7 @@ it('reads a batch with events of many streams once, not once per stream', async 
 it('finds a past state with few reads', async () => {
   const { medium, store } = await readerOfFilled();
   medium.reads = 0;
-  expect((await store.asOfAsync(3)).cards.get('busy')?.n).toBe(2);
+  expect((await store.asOf(3)).cards.get('busy')?.n).toBe(2);
   expect(medium.reads).toBeLessThan(20);
 });
 
@@ -177,11 +176,14 @@ it("caches a stream's events up to a size limit, which ignores the other data in
   await expect(streamOf(store, 'large')).rejects.toMatchObject({ code: 'Damaged' });
 });
 
-it('says that a stream has to be loaded again after an erasure', async () => {
+it('loads an open stream again after an erasure', async () => {
   const { store } = await filled();
-  const stream = await store.streamAsync('busy');
+  const stream = store.stream('busy');
+  const amounts = () => Array.fromAsync(stream.read(), ({ data }) => data.n);
+  const before = await amounts();
   await store.erase({ table: 'cards', key: 'rare' }, { fields: { owner: 'gone' } });
-  expect(() => stream.read()).toThrow('Call `streamAsync` again');
+  expect(before).toHaveLength(stream.head);
+  expect(await amounts()).toEqual(before);
 });
 
 it('indexes a log that has no index in the background, unless the store is read-only', async () => {
@@ -233,7 +235,7 @@ it('removes the index with an erasure, and builds another one', async () => {
   const before = medium.indexValues;
   await store.erase({ table: 'cards', key: 'rare' }, { fields: { owner: 'gone' } });
   expect(before.filter((name) => medium.values.has(name))).toEqual([]);
-  expect((await other.historyAsync('cards', 'rare'))[0]!.after!.owner).toBe('gone');
+  expect((await other.history('cards', 'rare'))[0]!.after!.owner).toBe('gone');
   await medium.indexed();
   expect(medium.errors).toEqual([]);
 });

@@ -52,7 +52,7 @@ async function filled(host: SimulatedHost, disk: SimulatedDisk, { lineage, floor
 async function historyOn(host: SimulatedHost, disk: SimulatedDisk): Promise<History> {
   host.kill();
   const { fsm, log, errors, close } = await open(host, disk);
-  const { lineage, floor, head } = fsm.store;
+  const { lineage, retainedFrom: floor, head } = fsm.store;
   putOrder(fsm, head + 1, 'a', `${lineage} ${head + 1}`);
   for (let offset = Math.max(1, floor - 1); offset <= head + 1; offset++)
     expect(await readAt(fsm.store, offset, (db) => rowsIn(db, 'orders')[0]!['customer'])).toBe(`${lineage} ${offset}`);

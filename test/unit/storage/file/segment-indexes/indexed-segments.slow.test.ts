@@ -5,9 +5,9 @@ import { idle } from '../../../../support/async/background-work.js';
 import { fill, LedgerFolder, type Ledger } from '../../../../support/stores/ledger.js';
 import { MachineDown, SimulatedDisk } from '../../../../support/logs/simulated-disk.js';
 
-const cents = (store: Ledger, id = 3) => ({
-  rows: store.history('accounts', id).map(({ after }) => after?.cents),
-  events: Array.from(store.stream(`account-${id}`).read(), ({ data }) => data.cents),
+const cents = async (store: Ledger, id = 3) => ({
+  rows: (await store.history('accounts', id)).map(({ after }) => after?.cents),
+  events: await Array.fromAsync(store.stream(`account-${id}`).read(), ({ data }) => data.cents),
 });
 
 /** What `cents` returns for a store with this head. */
@@ -31,11 +31,11 @@ describe('the indexes of a folder', () => {
     const folder = await new LedgerFolder().write(300);
     expect(folder.files('index')).toHaveLength(folder.files('log').length - 1);
     const store = await folder.open({ readOnly: true });
-    store.history('accounts', 77);
+    await store.history('accounts', 77);
     folder.disk.calls.length = 0;
-    expect(store.history('accounts', 78)).toEqual([]);
+    expect(await store.history('accounts', 78)).toEqual([]);
     expect(segmentReads(folder)).toBe(0);
-    expect(cents(store)).toEqual(expected(300));
+    expect(await cents(store)).toEqual(expected(300));
   });
 
   it('have keys that other programs can compute', () => {
@@ -51,7 +51,7 @@ describe('the indexes of a folder', () => {
     const folder = await new LedgerFolder().write(300);
     const before = contents(folder);
     for (const path of folder.files('index')) folder.disk.blocking.remove(path);
-    expect(cents(await folder.open({ readOnly: true }))).toEqual(expected(300));
+    expect(await cents(await folder.open({ readOnly: true }))).toEqual(expected(300));
     await idle();
     expect(folder.files('index')).toEqual([]);
     await folder.open();
@@ -67,7 +67,7 @@ describe('the indexes of a folder', () => {
       folder.flip(path, byte);
       expect((await folder.plan().verify()).indexes?.[0]?.fault, `byte ${byte}`).toBeDefined();
       const store = await folder.open();
-      for (let id = 0; id < 10; id++) expect(cents(store, id), `byte ${byte}`).toEqual(expected(60, id));
+      for (let id = 0; id < 10; id++) expect(await cents(store, id), `byte ${byte}`).toEqual(expected(60, id));
       await store.close();
       expect(folder.disk.bytesOf(path), `byte ${byte}`).toEqual(bytes);
       expect(folder.errors).toEqual([]);
@@ -80,9 +80,9 @@ describe('the indexes of a folder', () => {
     const { entries } = (await folder.plan().verify()).files[0]!;
     folder.flip(path, -60);
     const store = await folder.open();
-    expect(store.batch(1).offset).toBe(1);
-    expect(() => store.batch(entries)).toThrow(expect.objectContaining({ code: 'Damaged', file: path }));
-    await expect(store.diffAsync(0, 100)).rejects.toMatchObject({ code: 'Damaged', file: path });
+    expect((await store.batch(1)).offset).toBe(1);
+    await expect(store.batch(entries)).rejects.toThrow(expect.objectContaining({ code: 'Damaged', file: path }));
+    await expect(store.diff(0, 100)).rejects.toMatchObject({ code: 'Damaged', file: path });
     expect((await folder.plan().verify()).isWhole).toBe(false);
   });
 
@@ -92,7 +92,7 @@ describe('the indexes of a folder', () => {
     await store.close();
     for (const path of folder.disk.paths) folder.disk.blocking.remove(path);
     folder.disk.faults = (_, name) => (name === 'list' ? 'EIO' : undefined);
-    expect(() => store.batch(1)).toThrow(expect.objectContaining({ code: 'Damaged' }));
+    await expect(store.batch(1)).rejects.toThrow(expect.objectContaining({ code: 'Damaged' }));
   });
 
   it('are right after a crash at any call of the disk', async () => {
@@ -111,7 +111,7 @@ describe('the indexes of a folder', () => {
       const folder = new LedgerFolder(disk.afterCrash({ names: crash % 3, bytes: crash % 2 === 0 ? 0 : 100 }));
       folder.host.kill();
       const store = await folder.host.fireTimersUntil(folder.open());
-      expect(cents(store), `call ${crash}`).toEqual(expected(store.head));
+      expect(await cents(store), `call ${crash}`).toEqual(expected(store.head));
       await store.close();
       expect(folder.disk.paths.filter((path) => path.endsWith('.tmp'))).toEqual([]);
     }
@@ -123,7 +123,7 @@ describe('the indexes of a folder', () => {
     const store = await folder.open({ keep: { batches: 5 }, retain: 'all' });
     await fill(store, 60);
     await expect.poll(() => folder.errors[0]?.message).toContain('reading old batches is slower');
-    expect(cents(store)).toEqual(expected(60));
+    expect(await cents(store)).toEqual(expected(60));
   });
 
   it('are part of a backup, and a repair removes those with a fault', async () => {
@@ -187,7 +187,7 @@ describe('an erasure', () => {
     const folder = await new LedgerFolder().write(200, {}, false);
     const reader = await folder.open({ readOnly: true });
     await (await folder.open()).erase({ table: 'accounts', key: 4 });
-    expect(cents(reader).rows).toEqual(expected(200).rows);
-    expect((await reader.asOfAsync(33)).accounts.get(3)?.cents).toBe(33);
+    expect((await cents(reader)).rows).toEqual(expected(200).rows);
+    expect((await reader.asOf(33)).accounts.get(3)?.cents).toBe(33);
   });
 });

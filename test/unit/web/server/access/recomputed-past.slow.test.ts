@@ -142,7 +142,7 @@ describe('served changes', () => {
     const lines = await served(store, RULES.all).follow('changes?from=1&table=balances');
     await lines.next();
     const { position, changes } = await lines.next();
-    expect(changes[0].after).toEqual(store.batch(position.offset).changes[0]!.after);
+    expect(changes[0].after).toEqual((await store.batch(position.offset)).changes[0]!.after);
   });
 
   it('continue when the next transaction records the adoption', async () => {

@@ -150,7 +150,7 @@ describe('a served command on a shared log, whose events are not in memory,', ()
   it('sees no value that is erased while its events load, even in a stream that is already cached', async () => {
     const { store, send, duringLoad } = await withOldStreams();
     // The store keeps this stream, so only the second one is read from the database.
-    await store.streamAsync('a');
+    await Array.fromAsync(store.stream('a').read());
     duringLoad(() => store.erase({ table: 'people', key: 'ada' }));
     expect(await send('c', ['both', ''])).toEqual(['----']);
   });
@@ -158,7 +158,7 @@ describe('a served command on a shared log, whose events are not in memory,', ()
   it('sees no old events if the store is restored during a load', async () => {
     const { store, send, duringLoad } = await withOldStreams();
     const empty = await (await open(new BlockMedium())).store.snapshot().toBytes();
-    await store.streamAsync('a');
+    await Array.fromAsync(store.stream('a').read());
     duringLoad(() => store.restore(empty));
     expect(await send('c', ['both', ''])).toEqual(['']);
   });

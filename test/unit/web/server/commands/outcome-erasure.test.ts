@@ -64,8 +64,8 @@ describe('the outcome of a command with erased fields', () => {
       expect(isStored()).toBe(false);
       const outcome =
         name === 'refuse' ? { status: 'rejected', code: 'Abroad' } : { status: 'accepted', value: 'erased' };
-      expect(recordedCommand(store.batch(2))?.outcome).toEqual(outcome);
-      expect(recordedCommand(store.batch(4))).toMatchObject({ outcome: { value: '110' }, incomplete: undefined });
+      expect(recordedCommand(await store.batch(2))?.outcome).toEqual(outcome);
+      expect(recordedCommand(await store.batch(4))).toMatchObject({ outcome: { value: '110' }, incomplete: undefined });
       await using reopened = await scene.open();
       expect(reopened.stateHash()).toEqual(store.stateHash());
     });

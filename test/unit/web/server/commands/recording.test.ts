@@ -97,7 +97,7 @@ describe('the option record', () => {
     const post = poster(serve(store, { commands: bankCommands, authenticate, record: true }));
     await post(`{"id":"1","name":"echo","input":${input}}`);
     await other.sync();
-    const record = recordedCommand(other.batch(1))!;
+    const record = recordedCommand(await other.batch(1))!;
     expect(record.incomplete).toBeUndefined();
     expect(Object.entries(record.input as object)).toEqual([
       ['z', [{ y: new Date(1), x: 2n }]],
@@ -206,7 +206,8 @@ describe('a record that cannot be stored', () => {
     const post = poster(serve(store, { commands: { pop }, authenticate, record: true }));
     const sent = [2 ** 15, 1].map((length) => ({ name: 'pop', input: ['x'.repeat(length)] }));
     expect(results(await post(queue(1, sent)))).toEqual([2 ** 15, 1]);
-    expect([1, 2].map((offset) => recordedCommand(store.batch(offset)))).toMatchObject([unstorable, { input: ['x'] }]);
+    const records = await Array.fromAsync([1, 2], async (offset) => recordedCommand(await store.batch(offset)));
+    expect(records).toMatchObject([unstorable, { input: ['x'] }]);
   });
 });
 
@@ -255,7 +256,7 @@ describe('a record', () => {
         Array.from({ length: 20 }, () => ({ name: 'ignore', input: 'x'.repeat(20_000) })),
       ),
     );
-    expect(store.floor).toBeGreaterThan(10);
+    expect(store.retainedFrom).toBeGreaterThan(10);
     expect(recordedCommand(store.batch(20))).toMatchObject({ incomplete: undefined, outcome: { status: 'accepted' } });
   });
 });

@@ -39,9 +39,9 @@ describe('POST history', () => {
     expect(offsetsOf(await ask(handler, { ...TICKET, limit: 4 }))).toEqual([[3, 4, 5, 6], true]);
     expect(offsetsOf(await ask(handler, { ...TICKET, key: 2, limit: 1 }))).toEqual([[1], false]);
     for (const limit of [undefined, 5]) expect(await ask(handler, { ...TICKET, limit })).toMatchObject({ status: 413 });
-    const read = vi.spyOn(store, 'historyAsync');
+    const read = vi.spyOn(store, 'history');
     expect(offsetsOf(await ask(handler, { ...TICKET, limit: 1 }))).toEqual([[6], true]);
-    expect(Math.min(...read.mock.calls.map(([, , range]) => range!.from as number))).toBe(5);
+    expect(Math.min(...read.mock.calls.map(([, , range]) => range.from as number))).toBe(5);
     store.compact(4);
     expect(offsetsOf(await ask(handler, { ...TICKET, from: 'oldest', limit: 4 }))).toEqual([[4, 5, 6], false]);
   });
@@ -65,28 +65,28 @@ describe('POST history', () => {
     const { store, handler } = servedDesk({ limits: { memoryPerUser: 3_000_000 } }, deskStore({ mode: 'production' }));
     for (let i = 0; i < 100; i++) store.transact((tx) => tx.tickets.update(2, { title: `${i}`.padEnd(20_000) }));
     for (let i = 0; i < 17_000; i++) store.transact((tx) => tx.tickets.update(1, { cost: 100 + i }));
-    const read = vi.spyOn(store, 'historyAsync');
+    const read = vi.spyOn(store, 'history');
     expect(offsetsOf(await ask(handler, TICKET))).toEqual([[1], false]);
     expect(read.mock.calls.filter(([name]) => name === 'tickets')).toEqual([]);
     expect(await ask(handler, { ...TICKET, key: 2 })).toMatchObject({ limit: { name: 'memoryPerUser' } });
     expect(offsetsOf(await ask(handler, { ...TICKET, key: 2, limit: 1 }))).toEqual([[101], true]);
   });
 
-  it('falls back to scanning the batches if historyAsync takes too long', async () => {
+  it('falls back to scanning the batches if `history` takes too long', async () => {
     const { store, handler } = servedDesk();
     store.transact((tx) => tx.tickets.update(1, { title: 'new' }));
-    vi.spyOn(store, 'historyAsync').mockImplementation(
-      (_table, _key, range) => new Promise((_, reject) => range!.signal!.addEventListener('abort', reject)),
+    vi.spyOn(store, 'history').mockImplementation(
+      (_table, _key, range) => new Promise((_, reject) => range.signal!.addEventListener('abort', reject)),
     );
     expect(offsetsOf(await ask(handler, TICKET))).toEqual([[1, 2], false]);
   });
 
   it('has no change after its position', async () => {
     const { store, handler } = servedDesk();
-    const historyAsync = store.historyAsync.bind(store);
-    vi.spyOn(store, 'historyAsync').mockImplementation((...args) => {
+    const history = store.history.bind(store);
+    vi.spyOn(store, 'history').mockImplementation((...args) => {
       store.transact((tx) => tx.tickets.update(1, { title: `after ${store.head}` }));
-      return historyAsync(...args);
+      return history(...args);
     });
     for (const limit of [undefined, 9]) {
       const { position, changes } = await ask(handler, { ...TICKET, limit });

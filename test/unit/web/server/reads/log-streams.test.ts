@@ -196,6 +196,6 @@ describe('a shared log', () => {
     expect((await ask({ from: 'notes', select: ['id'] }, 1)).result).toEqual([{ id: 2 }]);
     expect((await read('tables/notes/history?key=1')).changes).toEqual([]);
     const [first] = await readUpTo(await follow('changes?from=1'), 1);
-    expect([store.floor > 3, first.changes]).toMatchObject([true, [{ key: [2] }]]);
+    expect([store.stats().log.batches <= store.head - 3, first.changes]).toMatchObject([true, [{ key: [2] }]]);
   });
 });

@@ -277,12 +277,12 @@ describe('memory', () => {
     const { as, store, write } = wrappedDesk(2000, {}, options);
     for (const text of 'abc') write(text);
     await expect.poll(() => store.stats().history.from).toBeGreaterThan(3);
-    const asOfAsync = store.asOfAsync.bind(store);
+    const asOf = store.asOf.bind(store);
     const running: number[] = [];
     const overlaps: number[] = [];
-    vi.spyOn(store, 'asOfAsync').mockImplementation((...args) => {
+    vi.spyOn(store, 'asOf').mockImplementation((...args) => {
       overlaps.push(running.push(1));
-      return asOfAsync(...args).finally(() => running.pop());
+      return Promise.resolve(asOf(...args)).finally(() => running.pop());
     });
     const answers = await Promise.all(['ada', 'boss', 'ada'].map((user, i) => as(user).ask(FIRST, 1 + i)));
     expect([answers.map(({ result }) => result.length), overlaps]).toEqual([

@@ -35,7 +35,7 @@ async function reopened() {
   const store = await open();
   onTestFinished(() => store.close());
   // The first search builds the index of the newest segment.
-  store.history('notes', 1);
+  await store.history('notes', 1);
   return store as never;
 }
 
