@@ -43,14 +43,11 @@ export const commands = {
 type Node = ClusterNode<typeof tables, typeof commands>;
 
 export async function* follow<A>(node: Node, query: (db: View<typeof tables>) => A, signal: AbortSignal) {
-  let lineage = node.store.lineage;
-  let since: number | undefined;
+  let last: { since: number; lineage: string } | undefined;
   for (;;) {
-    if (lineage !== node.store.lineage) since = undefined;
-    lineage = node.store.lineage;
     try {
-      const { index, value } = await node.watch(query, { since, timeoutMs: 30_000, signal });
-      since = index;
+      const { index, lineage, value } = await node.watch(query, { ...last, timeoutMs: 30_000, signal });
+      last = { since: index, lineage };
       yield value;
     } catch (error) {
       signal.throwIfAborted();

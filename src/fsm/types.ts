@@ -101,15 +101,22 @@ export interface FsmBackupOptions {
 
 /** Options of `Fsm.watch`. */
 export interface WatchOptions extends WaitOptions {
-  /** The index at which the caller last read the result. `watch` resolves when the result differs from that result. */
-  readonly since: number;
-  /** After this time, in milliseconds, the query returns the current result; `Infinity` waits forever. */
-  readonly timeoutMs: number;
+  /** The `index` of the caller's last answer. Default: none, so `watch` answers immediately. */
+  readonly since?: number | undefined;
+  /** The `lineage` of that answer. Default: none, so `since` is taken as an index of the current lineage. */
+  readonly lineage?: string | undefined;
+  /** After this time, in ms, the query returns the current result; `Infinity` waits forever. Default: 10,000. */
+  readonly timeoutMs?: number;
 }
 
-/** The result of a blocking query, and the index at which it was read. */
+/** The result of a blocking query, and where it was read. Pass `index` as the next `since`, along with `lineage`. */
 export interface Watched<A> {
   readonly index: number;
+  /**
+   * The history that `index` belongs to. It is the same on all members that are up to date. Machines of `createFsm`
+   * without the option `lineage` answer `'unnamed'` until they load a backup, since their `store.lineage` differs.
+   */
+  readonly lineage: string;
   readonly value: A;
 }
 
@@ -226,17 +233,21 @@ export interface Fsm<S extends Tables, C extends Commands<S, E>, E extends Event
    */
   waitFor(index: number, options?: WaitOptions): Promise<void>;
   /**
-   * A blocking query, as in Consul: resolves as soon as the result differs from that at `since`, with the index to pass
-   * as the next `since`. If `since` has not been applied yet, it waits for that first. If the state at `since` is gone,
-   * for example after a restore to an earlier index, it resolves immediately. A machine has no leader to ask, so when
-   * the time is up, it answers from its own state, even if that is older than `since`.
+   * A blocking query, as in Consul: resolves as soon as the result differs from that at `since`, or when the time is
+   * up. Begin without `since`, to get the current result immediately. Then pass the `index` and the `lineage` of each
+   * answer to the next call, on any machine.
    *
-   * Begin with `since: 0`. As in Consul, it can also resolve early with the same result.
+   * If `since` has not been applied yet, it waits for that first. A machine has no leader to ask, so when the time is
+   * up, it answers from its own state, even if that is older than `since`.
+   *
+   * Indexes start again after `restoreBackup`, so a caller with another `lineage` is answered immediately. Only an
+   * empty machine waits for `since` first, because it has yet to get the state of its cluster. As in Consul, a watch
+   * can also resolve early with the same result, for example if the state at `since` is gone.
    *
    * @throws (rejects) `WaitAborted`, `StoreClosed`, `OffsetInvalid`, and what the query throws; while it waits for an
    *   index, also the error that halted the machine
    */
-  watch<A>(query: (view: ReturnType<ReadableStore<S, E>['now']>) => A, options: WatchOptions): Promise<Watched<A>>;
+  watch<A>(query: (view: ReturnType<ReadableStore<S, E>['now']>) => A, options?: WatchOptions): Promise<Watched<A>>;
   /** A hash of the state at an index, equal on all nodes. @throws `OffsetCompacted` */
   stateHash(index?: number): string;
   /** Closes the store, and ends its streams, live queries and waits. */

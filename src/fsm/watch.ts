@@ -1,22 +1,28 @@
 import { Subscription } from 'rxjs';
 
-import { equalPlain, MemoirError, onAbort, runSteps, type Tables } from '../core/facade.js';
+import { checkOptions, equalPlain, MemoirError, onAbort, runSteps, show, type Tables } from '../core/facade.js';
+import { TIMEOUT_MS } from '../features/commands/own-calls.js';
 import { queryWork, workOnPast, type ReadableStore } from '../store/facade.js';
-import type { Watched } from './types.js';
+import { checkIndex } from './entry-indexes.js';
+import type { Watched, WatchOptions } from './types.js';
 
 export type View = ReturnType<ReadableStore<Tables>['now']>;
 
 export interface BlockingQuery<A> {
   readonly query: (view: View) => A;
-  /** The offset of the result that the caller has; undefined if it cannot be read any more. */
+  /** The offset of the result that the caller has; undefined if it has none, or that cannot be read any more. */
   readonly since: number | undefined;
-  readonly indexOf: (offset: number) => number;
+  /** Adds the current index and lineage to a result. */
+  readonly watched: (value: A) => Watched<A>;
 }
+
+/** The lineage in the answers of machines that have none in common. */
+export const UNNAMED_LINEAGE = 'unnamed';
 
 const NO_RESULT = Symbol('no result');
 
 interface WatchSignals {
-  /** Aborted when the time is up. */
+  /** Aborted when the time is up, or the lineage has changed. */
   readonly timeout: AbortSignal;
   readonly signal: AbortSignal | undefined;
 }
@@ -27,10 +33,9 @@ interface WatchSignals {
  */
 export async function watch<A>(
   store: ReadableStore<Tables>,
-  { query, since, indexOf }: BlockingQuery<A>,
+  { query, since, watched }: BlockingQuery<A>,
   { timeout, signal }: WatchSignals,
 ): Promise<Watched<A>> {
-  const watched = (value: A): Watched<A> => ({ index: indexOf(store.head), value });
   // Two runs on one state can differ, for example by the identity of a URL. So the newest state is read only once.
   const isNewest = since === store.head;
   // A query can fail in the old state, for example on a missing row. Any result then counts as a change.
@@ -65,8 +70,14 @@ export async function watch<A>(
   });
 }
 
-export function checkTimeout(timeoutMs: number): void {
-  if (typeof timeoutMs === 'number' && timeoutMs >= 0) return;
+/** Returns the options with their default. @throws `OptionInvalid`, `OffsetInvalid` */
+export function checkWatchOptions(options: WatchOptions): WatchOptions & { readonly timeoutMs: number } {
+  checkOptions('watch', options, ['since', 'lineage', 'timeoutMs', 'signal']);
+  const { since, lineage, timeoutMs = TIMEOUT_MS } = options;
+  if (since !== undefined) checkIndex(since);
+  if (lineage !== undefined && typeof lineage !== 'string')
+    throw new MemoirError('OptionInvalid', `lineage must be that of an earlier answer, got ${show(lineage)}`);
+  if (typeof timeoutMs === 'number' && timeoutMs >= 0) return { ...options, timeoutMs };
   throw new MemoirError('OptionInvalid', `timeoutMs must be 0 or more, got ${timeoutMs}`);
 }
 

@@ -4,8 +4,8 @@
 
 import { NO_EVENTS } from '../../log/format/batch-coder.js';
 import { withoutDefinitions } from '../../log/system-catalog/definitions.js';
-import { erasedEnds } from '../../log/system-catalog/erased-lineages.js';
-import { recoveredLineages, recoverySequences } from '../../log/system-catalog/recoveries.js';
+import { historyOf } from '../../log/system-catalog/erased-lineages.js';
+import { recoverySequences } from '../../log/system-catalog/recoveries.js';
 import { rulesVersionIn } from '../../log/system-catalog/rules.js';
 import type { Sequences } from '../../log/system-catalog/sequences.js';
 import { MemoirError, show } from '../../platform/errors.js';
@@ -40,11 +40,6 @@ export async function prepareBareRestore(
     const search = snapshot.readWith((file) => refuseLostData(settings, file));
     for await (const _ of inSlices(search, SLICE_MS, platform));
   } else if (settings.drop === DROP_UNDEFINED) warnOfDroppedData(settings, snapshot.schema, loaded.sequences);
-}
-
-/** A lineage, and all those that its state records as its predecessors. */
-function historyOf(lineage: string, sequences: Sequences): readonly string[] {
-  return [lineage, ...recoveredLineages(sequences), ...erasedEnds(sequences).map((end) => end.lineage)];
 }
 
 function checkDescent(lineage: string, sequences: Sequences, own: string | undefined): void {

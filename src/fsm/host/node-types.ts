@@ -184,6 +184,8 @@ export interface NodeRunOptions extends RequestOptions {
 export interface NodeWatchOptions extends WaitOptions {
   /** The `index` of the caller's last result. Default: none, so `watch` answers as `read` does. */
   readonly since?: number | undefined;
+  /** The `lineage` of that result. Default: none, so `since` is taken as an index of the current lineage. */
+  readonly lineage?: string | undefined;
   /**
    * How long to wait for a change or for the leader, in ms; `Infinity` waits forever. With 0, a node that needs the
    * leader still waits for it, as `read` does by default. Default: 10,000.
@@ -258,16 +260,18 @@ export interface ReleaseMethods<S extends Tables, C extends Commands<S, E>, E ex
 export interface NodeWatchMethod<S extends Tables, E extends EventSchemas = NoEvents> {
   /**
    * A blocking query, as in Consul: resolves as soon as the result differs from that at `since`, or when the time is
-   * up, with the index to pass as the next `since`, on any node. Begin without `since`, to get a confirmed state.
-   * `since: 0` takes whatever state this node has.
+   * up. Begin without `since`, to get a confirmed state. Then pass the `index` and the `lineage` of each answer to the
+   * next call, on any node. `since: 0` takes whatever state this node has.
    *
    * Within a lineage, the answer is never older than `since`. A node that has not reached `since` answers as `read`
    * does. One that has reached it does not ask the leader, so it can lag.
    *
+   * A restore or a recovery can reuse indexes, so a caller with another `lineage` does not wait for a change. If the
+   * node does not know that lineage, it first catches up as `read` does, since it may be the one that is behind.
+   *
    * It can resolve early with the same result. It does so if an activation, an erasure or a repair has come after
-   * `since`, and a waiting one also at a restore or a recovery. Those two can reuse indexes, so drop `since` when
-   * `store.lineage` changes. A result that is compared by identity, such as a URL, counts as changed if any entry was
-   * applied between `since` and the call.
+   * `since`, and a waiting one also at a restore or a recovery. A result that is compared by identity, such as a URL,
+   * counts as changed if any entry was applied between `since` and the call.
    *
    * @throws (rejects) the errors of `read`; `WaitAborted`, `StoreClosed`, `OffsetInvalid`
    */

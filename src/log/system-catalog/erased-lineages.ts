@@ -5,7 +5,7 @@
 import { binarySearch } from '../../platform/collections/binary-search.js';
 import { isSameLog } from '../lineage.js';
 import type { Position } from '../position.js';
-import { recoveryEnds } from './recoveries.js';
+import { recoveredLineages, recoveryEnds } from './recoveries.js';
 import { entriesUnder, type BatchSequences, type Sequences } from './sequences.js';
 
 const PREFIX = 'memoir.setting.erased-lineage.';
@@ -70,4 +70,9 @@ export class ErasedLineages {
     const ends = this.#ends;
     return ends[binarySearch(0, ends.length, (i) => ends[i]!.offset >= offset)]?.lineage;
   }
+}
+
+/** A lineage, and all those that its state records as its predecessors. */
+export function historyOf(lineage: string, sequences: Sequences): readonly string[] {
+  return [lineage, ...recoveredLineages(sequences), ...erasedEnds(sequences).map((end) => end.lineage)];
 }

@@ -32,7 +32,7 @@ describe('a restore', () => {
       [5, 50],
       [50, 50, 5, 50, 5],
     ]);
-    await expect(watched).resolves.toEqual({ index: 50, value: 5 });
+    await expect(watched).resolves.toMatchObject({ index: 50, value: 5 });
   });
 
   it('rejects entries until it has finished, since they would be lost or applied twice', async () => {

@@ -164,13 +164,13 @@ describe('indexes and offsets', () => {
     expect([fsm.indexOf(1), fsm.offsetOf(3), fsm.stateHash(4)]).toEqual([3, 1, source.stateHash()]);
     const watching = fsm.watch((db) => db.tasks.getOrThrow('a').done, { since: 3, timeoutMs: 1000 });
     fsm.apply(entryOf(fsm, 10, 'complete', 'a'));
-    expect(await watching).toEqual({ index: 10, value: true });
+    expect(await watching).toMatchObject({ index: 10, value: true });
   });
 
   it('let `watch` answer with a row that did not exist at `since`', async () => {
     const fsm = taskMachine();
     fsm.apply(entryOf(fsm, 1, 'create', 'a'));
     const watched = await fsm.watch((db) => db.tasks.getOrThrow('a').id, { since: 0, timeoutMs: 1000 });
-    expect(watched).toEqual({ index: 1, value: 'a' });
+    expect(watched).toMatchObject({ index: 1, value: 'a' });
   });
 });

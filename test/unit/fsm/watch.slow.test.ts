@@ -38,31 +38,35 @@ describe('a blocking query', () => {
     put(fsm, 2, 'c');
     expect(await stateOf(watched)).toBe('pending');
     put(fsm, 3, 'b');
-    expect(await stateOf(watched)).toEqual({ index: 3, value: new URL('http://host/true') });
+    expect(await stateOf(watched)).toEqual({
+      index: 3,
+      lineage: expect.any(String),
+      value: new URL('http://host/true'),
+    });
   });
 
   it('returns another result than at `since` once there is one, or the current result after the timeout', async () => {
     const fsm = machine();
     put(fsm, 1, 'a');
     put(fsm, 2, 'b');
-    expect(await stateOf(sizes(fsm, 1, 1000))).toEqual({ index: 2, value: 2 });
+    expect(await stateOf(sizes(fsm, 1, 1000))).toMatchObject({ index: 2, value: 2 });
     const changed = sizes(fsm, 2, 1000);
     put(fsm, 3, 'a');
     put(fsm, 4, 'c');
-    expect(await stateOf(changed)).toEqual({ index: 4, value: 3 });
+    expect(await stateOf(changed)).toMatchObject({ index: 4, value: 3 });
     const unchanged = sizes(fsm, 4, 1000);
     put(fsm, 5, 'a');
     await vi.advanceTimersByTimeAsync(999);
     expect(await stateOf(unchanged)).toBe('pending');
     await vi.advanceTimersByTimeAsync(1);
-    expect(await stateOf(unchanged)).toEqual({ index: 5, value: 3 });
+    expect(await stateOf(unchanged)).toMatchObject({ index: 5, value: 3 });
     expect([vi.getTimerCount(), fsm.store.stats().subscribers]).toEqual([0, []]);
   });
 
   it('returns the current result at once if the state at `since` was compacted', async () => {
     const fsm = machine({ keep: { batches: 1 } });
     for (const index of [1, 2, 3]) put(fsm, index, 'a');
-    expect(await stateOf(sizes(fsm, 1, 1000))).toEqual({ index: 3, value: 1 });
+    expect(await stateOf(sizes(fsm, 1, 1000))).toMatchObject({ index: 3, value: 1 });
   });
 
   it('fails if the query throws, the caller aborts it, or the machine is closed', async () => {
@@ -85,11 +89,11 @@ describe('a blocking query', () => {
   it('rejects invalid timeouts, and accepts 0', async () => {
     const fsm = machine();
     put(fsm, 1, 'a');
-    for (const timeoutMs of ['5', null, undefined, Number.NaN, -1])
+    for (const timeoutMs of ['5', null, Number.NaN, -1])
       expect(await stateOf(sizes(fsm, 1, timeoutMs as number))).toEqual(withCode('OptionInvalid'));
     const current = sizes(fsm, 1, 0);
     await vi.advanceTimersByTimeAsync(0);
-    expect(await stateOf(current)).toEqual({ index: 1, value: 1 });
+    expect(await stateOf(current)).toMatchObject({ index: 1, value: 1 });
   });
 
   it('can wait forever, or longer than the maximum delay of a timer', async () => {
@@ -100,14 +104,14 @@ describe('a blocking query', () => {
     await vi.advanceTimersByTimeAsync(3e9 - 1);
     expect([await stateOf(forever), await stateOf(long)]).toEqual(['pending', 'pending']);
     await vi.advanceTimersByTimeAsync(1);
-    expect(await stateOf(long)).toEqual({ index: 1, value: 1 });
+    expect(await stateOf(long)).toMatchObject({ index: 1, value: 1 });
     expect(vi.getTimerCount()).toBe(0);
     put(fsm, 2, 'b');
-    expect(await stateOf(forever)).toEqual({ index: 2, value: 2 });
+    expect(await stateOf(forever)).toMatchObject({ index: 2, value: 2 });
     const called = sizes(fsm, 2, 3e9);
     await vi.advanceTimersByTimeAsync(2.5e9);
     put(fsm, 3, 'c');
-    expect(await stateOf(called)).toEqual({ index: 3, value: 3 });
+    expect(await stateOf(called)).toMatchObject({ index: 3, value: 3 });
     expect(vi.getTimerCount()).toBe(0);
   });
 
@@ -120,7 +124,7 @@ describe('a blocking query', () => {
     put(fsm, 4, 'a');
     expect(await stateOf(ahead)).toBe('pending');
     put(fsm, 5, 'c');
-    expect(await stateOf(ahead)).toEqual({ index: 5, value: 3 });
+    expect(await stateOf(ahead)).toMatchObject({ index: 5, value: 3 });
   });
 
   it('returns the current result after the timeout if the index is not applied', async () => {
@@ -132,7 +136,7 @@ describe('a blocking query', () => {
     controller.abort();
     expect(await stateOf(aborted)).toMatchObject({ code: 'WaitAborted' });
     await vi.advanceTimersByTimeAsync(1000);
-    expect(await stateOf(late)).toEqual({ index: 1, value: 1 });
+    expect(await stateOf(late)).toMatchObject({ index: 1, value: 1 });
     expect([vi.getTimerCount(), fsm.store.stats().subscribers]).toEqual([0, []]);
   });
 
@@ -142,10 +146,10 @@ describe('a blocking query', () => {
     for (const index of [1, 2, 3, 4, 5]) put(fsm, index, `r${index}`);
     vi.useRealTimers();
     await fsm.restore(await bytesOf(other));
-    expect(await sizes(fsm, 5, Infinity)).toEqual({ index: 3, value: 1 });
+    expect(await sizes(fsm, 5, Infinity)).toMatchObject({ index: 3, value: 1 });
     const next = sizes(fsm, 3, Infinity);
     put(fsm, 4, 'b');
-    expect(await next).toEqual({ index: 4, value: 2 });
+    expect(await next).toMatchObject({ index: 4, value: 2 });
   });
 });
 

@@ -1,6 +1,7 @@
 // Implements `node.watch` with `since`. See docs/design/clusters.md#watches.
 //
 // - It answers only from a state that has reached `since`, or that the leader has confirmed.
+// - A lineage that the node does not know can be a newer one, so the leader must confirm the state first.
 // - It compares results only if the state at `since` is still the one that the caller has read. Otherwise it answers.
 // - A replacement of the state, a halt, a verdict or a dispute interrupts the wait. Everything is then checked again.
 
@@ -21,11 +22,13 @@ export interface NodeQuery<A> {
   readonly needsRelease: boolean;
 }
 
-export async function watchOnNode<A>(host: Host, nodeQuery: NodeQuery<A>, options: WatchOptions): Promise<Watched<A>> {
+type WatchCall = WatchOptions & { readonly since: number; readonly timeoutMs: number };
+
+export async function watchOnNode<A>(host: Host, nodeQuery: NodeQuery<A>, options: WatchCall): Promise<Watched<A>> {
   const { state, machines, runtime } = host;
   const { since, timeoutMs, signal } = options;
   const end = runtime.elapsed() + timeoutMs;
-  let lineage: string | undefined;
+  let { lineage } = options;
   let isConfirmed = false;
   let needsStart = nodeQuery.needsRelease && !state.freshness.hasStarted && timeoutMs > 0;
   for (;;) {
@@ -37,8 +40,10 @@ export async function watchOnNode<A>(host: Host, nodeQuery: NodeQuery<A>, option
     // An empty node has yet to learn the lineage of its cluster.
     if (index > 0) lineage ??= fsm.store.lineage;
     const rest = { ...options, timeoutMs: Math.max(0, end - runtime.elapsed()) };
-    if (needsStart || (index < since && !isConfirmed)) {
-      isConfirmed = await catchUp(host, rest, needsStart);
+    const isForeign = options.lineage !== undefined && !fsm.setup.hasHad(options.lineage);
+    if (needsStart || ((index < since || isForeign) && !isConfirmed)) {
+      // No index of this node proves that it has caught up with another lineage.
+      isConfirmed = await catchUp(host, isForeign ? { ...rest, since: Infinity } : rest, needsStart);
       needsStart = false;
     } else if (state.isReplacing) {
       await state.until(() => true, signal);
@@ -58,7 +63,7 @@ export function checkNotAborted(signal: WatchOptions['signal']): void {
 }
 
 function currentResult<A>({ appliedIndex, store }: ReplicatedFsm, query: (view: View) => A): Watched<A> {
-  return { index: appliedIndex, value: store.read(query) };
+  return { index: appliedIndex, lineage: store.lineage, value: store.read(query) };
 }
 
 /** True if the result at `since` cannot be computed again: after an activation, an erasure, or in another lineage. */
@@ -72,7 +77,7 @@ function isRewritten({ setup: { hosted }, store }: ReplicatedFsm, since: number,
  * @param needsLeader continues to wait for the leader after `since`, until the time is up
  * @throws (rejects) the error of `read`, if the node is still behind `since`
  */
-async function catchUp(host: Host, { since, timeoutMs, signal }: WatchOptions, needsLeader: boolean): Promise<boolean> {
+async function catchUp(host: Host, { since, timeoutMs, signal }: WatchCall, needsLeader: boolean): Promise<boolean> {
   const { state, machines, reads, runtime } = host;
   const hasReached = (): boolean => machines.current.fsm.appliedIndex >= since;
   // A call that has no time left gets the default of `read`, or it would fail on a healthy follower.
@@ -87,7 +92,7 @@ async function catchUp(host: Host, { since, timeoutMs, signal }: WatchOptions, n
 }
 
 /** Resolves with undefined at an `interruption` of the node. */
-async function watchUntilInterrupted<A>(host: Host, query: (view: View) => A, options: WatchOptions) {
+async function watchUntilInterrupted<A>(host: Host, query: (view: View) => A, options: WatchCall) {
   const { state, machines, runtime } = host;
   const { interruption } = state;
   const { fsm } = machines.current;

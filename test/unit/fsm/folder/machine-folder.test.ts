@@ -87,7 +87,7 @@ describe('a machine with a folder', () => {
     const fork = await (store as Store<Tables>).fork({ at: 2 });
     expect(fork.read(customerIn)).toBe('<2>');
     fork.close();
-    expect(await fsm.watch(customerIn, { since: 3, timeoutMs: 1000 })).toEqual({ index: 12, value: '<6>' });
+    expect(await fsm.watch(customerIn, { since: 3, timeoutMs: 1000 })).toMatchObject({ index: 12, value: '<6>' });
     expect(() => fsm.stateHash(2)).toThrow(expect.objectContaining({ code: 'OffsetCompacted' }));
     await close();
   });

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { describe, expect, it } from 'vitest';
 
-import type { ConsensusPlan } from '../../../../../src/entries/fsm.js';
+import type { ConsensusPlan, Watched } from '../../../../../src/entries/fsm.js';
 import { recoveryEntry } from '../../../../../src/entries/internal.js';
 import { fileLog } from '../../../../../src/entries/log-file.js';
 import { divergingCluster, REFUSED, untilListed } from '../../../../support/state-machines/diverging-nodes.js';
@@ -56,7 +56,7 @@ describe('a watch on a node that is behind `since`', () => {
     using made = await lagging();
     const answer = made.follower.watch(size, { since: made.index, timeoutMs: 0 });
     setTimeout(made.deliver, 30);
-    expect(await answer).toEqual({ index: made.index, value: 2 });
+    expect(await answer).toMatchObject({ index: made.index, value: 2 });
   });
 
   it('needs no leader once it has reached `since`', async () => {
@@ -65,14 +65,14 @@ describe('a watch on a node that is behind `since`', () => {
     const { answer } = await waiting(made.follower, size, made.index);
     made.deliver();
     const { index } = await made.leader.run('add', job('c'));
-    expect(await answer).toEqual({ index, value: 3 });
+    expect(await answer).toMatchObject({ index, value: 3 });
   });
 
   it('answers from a confirmed state if not even the leader has `since`', async () => {
     using made = await lagging();
     const { answer } = await waiting(made.follower, size, 1_000_000);
     made.deliver();
-    expect(await answer).toEqual({ index: made.index, value: 2 });
+    expect(await answer).toMatchObject({ index: made.index, value: 2 });
   });
 
   it('ends when its caller aborts it, or the node closes', async () => {
@@ -105,13 +105,13 @@ describe('the first watch of a loop', () => {
       follower.watch(size, options),
     );
     made.deliver();
-    for (const answer of answers) expect(await answer).toEqual({ index, value: 2 });
+    for (const answer of answers) expect(await answer).toMatchObject({ index, value: 2 });
   });
 
   it("takes the node's own state with `since: 0`", async () => {
     using made = await lagging();
     made.link.reachesLeader = false;
-    expect(await made.follower.watch(size, { since: 0, ...FOREVER })).toEqual({ index: made.before, value: 1 });
+    expect(await made.follower.watch(size, { since: 0, ...FOREVER })).toMatchObject({ index: made.before, value: 1 });
   });
 
   it.each([undefined, 0, 1])('refuses an invalid timeout with `since: %s`', async (since) => {
@@ -162,6 +162,47 @@ describe('a watch resolves', () => {
       else cluster.append(recoveryEntry());
       for (const { answer } of watches) expect((await answer).value).toBe(1);
     });
+  });
+});
+
+describe('a watch with the lineage of its last answer', () => {
+  const after = ({ index, lineage }: Watched<unknown>) => ({ since: index, lineage, ...FOREVER });
+
+  it.each(['erasure', 'restore', 'recovery'])('is answered after a %s, and then waits on every node', async (kind) => {
+    const { cluster, openThree } = testCluster({ hasFolders: true });
+    const nodes = await openThree();
+    const [leader] = nodes;
+    await leader.run('add', job('a'));
+    const before = await leader.watch(() => 0);
+    expect(before.lineage).toBe(leader.store.lineage);
+    const { answer: interrupted } = await waiting(leader, () => 0, before.index);
+    if (kind === 'erasure') await leader.erase({ table: 'jobs', key: 'a' });
+    if (kind === 'restore') await leader.restore(await leader.store.snapshot().toBytes());
+    if (kind === 'recovery') cluster.append(recoveryEntry());
+    await interrupted;
+    const { index } = await leader.run('add', job('b'));
+    for (const node of nodes) await node.waitFor(index);
+    let last = await leader.watch(size);
+    expect(last.lineage).not.toBe(before.lineage);
+    for (const node of nodes) {
+      // The old history can have had the same index.
+      expect(await node.watch(size, { ...after(last), lineage: before.lineage })).toMatchObject({
+        lineage: last.lineage,
+        value: last.value,
+      });
+      const answer = node.watch(size, after(last));
+      expect(await Promise.race([answer, sleep(30, 'waits')])).toBe('waits');
+      await leader.run('add', job(node.consensus.id));
+      last = await answer;
+    }
+  });
+
+  it('is not answered from an unconfirmed state by a node that does not know the lineage', async () => {
+    using made = await lagging();
+    const answer = made.follower.watch(size, { since: made.before, lineage: 'other', ...FOREVER });
+    expect(await Promise.race([answer, sleep(30, 'waits')])).toBe('waits');
+    made.deliver();
+    expect(await answer).toEqual({ index: made.index, lineage: made.leader.store.lineage, value: 2 });
   });
 });
 
@@ -225,7 +266,8 @@ it('answers with the unchanged result and the newest index when the time is up',
   const node = await testCluster().open('n1');
   const { index: since } = await node.run('add', job('a'));
   const { index } = await node.run('count', null);
-  for (const timeoutMs of [0, 20]) expect(await node.watch(size, { since, timeoutMs })).toEqual({ index, value: 1 });
+  for (const timeoutMs of [0, 20])
+    expect(await node.watch(size, { since, timeoutMs })).toMatchObject({ index, value: 1 });
 });
 
 it('fails a waiting watch when its caller aborts it', async () => {
