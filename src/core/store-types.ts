@@ -206,6 +206,9 @@ export interface TransactMethods<S extends Tables, E extends Events, IsAsync ext
    * throwing. The body still runs immediately, on a state that includes all earlier transactions. Until the batch is in
    * the log, only later transactions see its changes. Promises settle in the order of the calls.
    *
+   * On a shared log, a body that reads events which are not in memory is rolled back, even if it catches the error. It
+   * runs again once its stream is loaded, and the bodies of later calls wait for that.
+   *
    * @param body reads and writes through `tx`, synchronously; if it throws, everything is rolled back, and the caller
    *   gets the error
    * @throws any error of the body; `Conflict` if `expect` does not hold; `NestedTransaction` inside another

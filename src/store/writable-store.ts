@@ -8,6 +8,8 @@ import type { ErasureReceipt } from '../features/erasure/erasure-types.js';
 import type { Projection } from '../projections/definition/projection-types.js';
 import type { UndoMethod, UndoTarget } from '../features/undo/undo-types.js';
 import { mergeFork } from '../features/merge/merge-fork.js';
+import { isRange } from '../features/undo/undo-range.js';
+import { isDryRun } from '../features/merge/run-merge.js';
 import { undo } from '../features/undo/undo.js';
 import { type Position } from '../log/position.js';
 import type { AnyBatch } from '../log/batch.js';
@@ -20,7 +22,7 @@ import { storedLastBatch } from '../core/core-reader.js';
 import { NO_OPTIONS, type AnyBody, type AnyTransactOptions } from '../txn/transaction-runner.js';
 import type { OutboxProcessor } from '../features/effects/outbox-processor.js';
 import { confirmEnvironment } from '../features/effects/environment.js';
-import { oldEventsOf, type OldEvents } from '../features/events/old-events.js';
+import { oldEventsOf, withOldEvents, type OldEvents } from '../features/events/old-events.js';
 import { WRITTEN_BATCHES, type WrittenBatches } from '../features/undo/actor-stacks.js';
 import { LoggedCommandStacks, type CommandNames, type CommandStacks } from '../features/undo/command-stacks.js';
 import { ProjectionRebuilder } from '../projections/projection-rebuilder.js';
@@ -107,7 +109,8 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
     throw new MemoirError('OptionInvalid', 'the store has no effects: create it with { effects: [effects({ … })] }');
   }
 
-  transact<A>(body: Body<S, A, E>, options: AnyTransactOptions = NO_OPTIONS): Outcome<IsAsync, Appended<S, A, E>> {
+  transact<A>(body: Body<S, A, E>, given: AnyTransactOptions = NO_OPTIONS): Outcome<IsAsync, Appended<S, A, E>> {
+    const options = this.#ownCopy(given);
     this.#parts.bodyReads.noteWrite('transact');
     if (this.#parts.settings.importing && !hasTime(options))
       return this.#writer.transact(refuseUndated, NO_OPTIONS) as never;
@@ -117,12 +120,13 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
     return (this.#effects?.transactions.track(result) ?? result) as Outcome<IsAsync, Appended<S, A, E>>;
   }
 
-  async transactAsync<A>(body: AsyncBody<S, A, E>, options: unknown = NO_OPTIONS): Promise<Appended<S, A, E>> {
+  async transactAsync<A>(body: AsyncBody<S, A, E>, given: unknown = NO_OPTIONS): Promise<Appended<S, A, E>> {
+    const options = this.#ownCopy(given);
     const runner = (this.#asyncTransactions ??= new AsyncTransactionRunner(this.#parts, this.#writer));
     this.#parts.bodyReads.noteWrite('transactAsync');
     try {
       if (this.#parts.settings.importing && !hasTime(options)) refuseUndated();
-      const result = this.#afterRepair(() => runner.run(body as unknown as AnyAsyncBody, options));
+      const result = this.#afterEarlierCalls(() => runner.run(body as unknown as AnyAsyncBody, options));
       return (await (this.#effects?.transactions.track(result) ?? result)) as Appended<S, A, E>;
     } catch (error) {
       this.#parts.writes.countError(error);
@@ -133,7 +137,10 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
   /** The types depend on the commands: see `RunMethod`. */
   run(name: string, input: unknown, options?: CommandRunOptions): Promise<CommandResult<unknown>> {
     this.#commands ??= new CommandRunner(this.#parts, {
-      transact: (body, given) => this.transact(body, given),
+      // An asynchronous writer loads old events itself, in the order of calls.
+      transact: this[IS_ASYNC]
+        ? (body, given) => this.transact(body, given)
+        : (body, given) => withOldEvents(this.#parts, () => this.transact(body, given)),
       requireConfirmation: (body) => internalsOf(this)[REQUIRE_CONFIRMATION]?.(body) === true,
       sync: (this as { sync?: () => Promise<void> }).sync?.bind(this),
     });
@@ -143,13 +150,15 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
   /** The type of the result depends on the options: see `UndoMethod`. */
   undo(target: UndoTarget, options: object = {}): never {
     this.#parts.bodyReads.noteWrite('undo');
-    return this.#afterRepair(() => undo(this.#parts, this.#writer, target, options)) as never;
+    const run = () => undo(this.#parts, this.#writer, target, options);
+    return (isRange(target) || isDryRun(options) ? this.#afterEarlierCalls(run) : this.#afterRepair(run)) as never;
   }
 
   /** The type of the result depends on the options: see `MergeMethod`. */
   async merge(fork: { readonly origin: Position }, options: object = {}): Promise<never> {
     this.#parts.bodyReads.noteWrite('merge');
-    return this.#afterRepair(() => mergeFork(this.#parts, this.#writer, fork, options)) as Promise<never>;
+    const run = () => mergeFork(this.#parts, this.#writer, fork, options);
+    return (isDryRun(options) ? this.#afterEarlierCalls(run) : this.#afterRepair(run)) as Promise<never>;
   }
 
   override [STORE_PARTS](): Pick<WritableStoreParts, 'parts' | 'effects'> {
@@ -213,7 +222,7 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
 
   async fireTimers(): Promise<FiredTimers> {
     this.#parts.bodyReads.noteWrite('fireTimers');
-    return this.#afterRepair(() => this.#timers.fireAll());
+    return this.#afterEarlierCalls(() => this.#timers.fireAll());
   }
 
   async erase(target: unknown, options: unknown = {}): Promise<ErasureReceipt> {
@@ -222,7 +231,7 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
     const { erasureLog } = this.#writer;
     if (erasureLog === undefined) throw refusedError();
     const given = [copyGraph(target), copyGraph(options)] as const;
-    return this.#countRewrite(this.#afterRepair(() => eraseRow(this.#parts, erasureLog, ...given)));
+    return this.#countRewrite(this.#afterEarlierCalls(() => eraseRow(this.#parts, erasureLog, ...given)));
   }
 
   // These methods return `this`. The public interface derives its new type from the arguments.
@@ -253,6 +262,11 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
     return new ProjectionRebuilder(this.#parts, this.#writer).rebuild(projection, options);
   }
 
+  /** Copies options if the caller could change them before a queued body runs, or runs again. */
+  #ownCopy<O>(options: O): O {
+    return this.#writer.order === undefined || options === NO_OPTIONS ? options : copyGraph(options);
+  }
+
   /** A synchronous store cannot wait for a repair, and a nested call must fail at once. */
   get #mustWait(): boolean {
     const { projector, rebuilds, transactions } = this.#parts;
@@ -262,6 +276,14 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
 
   #afterRepair<A>(write: () => A): A | Promise<Awaited<A>> {
     return this.#mustWait ? this.#parts.rebuilds.held.add(write) : write();
+  }
+
+  /** For a write that reads the state before it reaches the writer, where an earlier call may still be queued. */
+  #afterEarlierCalls<A>(write: () => A): A | Promise<Awaited<A>> {
+    const { order } = this.#writer;
+    if (order === undefined) return this.#afterRepair(write);
+    const mustWait = (): boolean => order.hasQueuedCalls && !this.#parts.transactions.isRunning;
+    return this.#afterRepair<A | Promise<Awaited<A>>>(() => (mustWait() ? order.afterQueuedCalls(write) : write()));
   }
 
   #countRewrite<A>(rewrite: Promise<A>): Promise<A> {

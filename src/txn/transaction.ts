@@ -3,6 +3,7 @@ import { checkOptions, MemoirError, showOutline } from '../platform/errors.js';
 import type { Warn } from '../platform/warnings.js';
 import { stackFull } from '../platform/runtime/stack-guard.js';
 import type { AnyEvent, Meta } from '../log/batch.js';
+import type { StreamScan } from '../log/history/archive.js';
 import { INSPECT } from '../engine/views/summary.js';
 import type { Engine } from '../engine/tables/engine.js';
 import { tablesSummary, UntypedTableReader } from '../engine/views/table-reader.js';
@@ -17,6 +18,14 @@ import { isLongName, nameTooLong } from '../codecs/values/input-limits.js';
 import { protectTable } from '../engine/views/protected-table.js';
 
 type BodyHook = 'rows' | 'checkTable' | 'checkBodyRead' | 'checkDerivedRead' | 'openEvents';
+
+/** Gives a transaction the old events of a stream, for a caller that can load them and run the transaction again. */
+export interface StreamLoader {
+  scanOf(tx: OpenTransaction, stream: string): StreamScan;
+}
+
+/** The key by which a `tx` tells whether it was aborted for lack of old events, also to another copy of memoir. */
+export const LACKS_EVENTS = Symbol.for('memoir.lacksEvents');
 
 export interface TransactionStart {
   readonly engine: Engine;
@@ -73,6 +82,10 @@ export class OpenTransaction implements WriteContext {
   isErasure = false;
   /** The value that the body has read from `store.head`. It is the same throughout. */
   seenHead: number | undefined;
+  /** Set if the caller of the transaction loads the events that are not in memory. */
+  streamLoader: StreamLoader | undefined;
+  /** True if that loader has aborted the transaction. */
+  lacksEvents = false;
   #abortReason: MemoirError | undefined;
   readonly #sequences: ReadonlyMap<string, number>;
   readonly #hooks: TransactionStart['hooks'];
@@ -134,14 +147,20 @@ export class OpenTransaction implements WriteContext {
   }
 
   abort(cause: unknown): MemoirError {
+    return this.abortWith(this.#abortReason ?? stackFull(cause));
+  }
+
+  /** Makes the transaction fail, whatever its body throws or returns. Returns the first reason that it was given. */
+  abortWith(reason: MemoirError): MemoirError {
     this.#open = false;
-    this.#abortReason ??= stackFull(cause);
+    this.#abortReason ??= reason;
     return this.#abortReason;
   }
 
   /**
-   * Set if a statement overflowed the stack, even if the body caught the error: the transaction must be rolled back. A
-   * statement with no stack left to report the overflow is detected by `statements` staying above 0.
+   * Set if a statement overflowed the stack or a read missed old events, even if the body caught the error: the
+   * transaction must be rolled back. A statement with no stack left to report the overflow is detected by `statements`
+   * staying above 0.
    */
   get abortReason(): MemoirError | undefined {
     return this.statements > 0 ? this.abort(undefined) : this.#abortReason;
@@ -314,6 +333,10 @@ export class PublicTransaction {
 
   [INSPECT](): object {
     return tablesSummary('Transaction', this, () => this.#tx);
+  }
+
+  get [LACKS_EVENTS](): boolean {
+    return this.#tx.lacksEvents;
   }
 
   get [STALE_READS](): StaleReads {

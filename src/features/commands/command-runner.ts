@@ -2,17 +2,16 @@
 
 import { COMMAND_IDS } from '../../codecs/schema/table-roles.js';
 import { checkInputSize } from '../../codecs/values/input-limits.js';
-import { Cancellation, onAbort, unlessAborted, type Abort } from '../../platform/async/abort.js';
+import { Cancellation, onAbort, unlessAborted } from '../../platform/async/abort.js';
 import { messageOf } from '../../platform/error-message.js';
 import { checkOptions, MemoirError } from '../../platform/errors.js';
 import { platform, startTimer } from '../../platform/platform.js';
 import type { ProjectionParts } from '../../projections/projections-feature.js';
 import type { GuardHandler } from '../../projections/rebuild-queues.js';
 import type { EventParts } from '../events/events-feature.js';
-import { oldEventsOf } from '../events/old-events.js';
 import type { CommandResult, CommandRunOptions } from './command-types.js';
 import type { CommandSettings } from './commands-feature.js';
-import { executeCall, runWithEvents, type CallStore, type Executed, type Execution } from './execute-call.js';
+import { executeCall, type CallStore, type Executed, type Execution } from './execute-call.js';
 import { warnIfImpure } from './impure-commands.js';
 import {
   callWithId,
@@ -73,7 +72,7 @@ export class CommandRunner {
       const abort = (): void => deadline.abort();
       const stops = [startTimer(timeoutMs, abort), onAbort(signal, abort)];
       try {
-        const executed = await unlessAborted(this.#execute(execution, deadline), deadline, () => endedEarly(progress));
+        const executed = await unlessAborted(executeCall(this.#store, execution), deadline, () => endedEarly(progress));
         return resultOf(executed, progress);
       } finally {
         for (const stop of stops) stop();
@@ -118,31 +117,6 @@ export class CommandRunner {
         new MemoirError('RowInvalid', `its outcome cannot be stored: ${messageOf(cause)}`, { cause }),
     };
   }
-
-  /** Runs a call again whenever it has needed events that only a shared log has. */
-  async #execute(execution: Execution, deadline: Abort): Promise<Executed> {
-    const events = oldEventsOf(this.#parts);
-    if (events === undefined) return executeCall(this.#store, execution);
-    try {
-      for (;;) {
-        const missing = new Set<string>();
-        const run: Execution['run'] = (tx) => runWithEvents(tx, events, missing, () => execution.run(tx));
-        try {
-          return await executeCall(this.#store, { ...execution, run });
-        } catch (error) {
-          if (missing.size === 0) throw error;
-        }
-        for (const stream of missing) await events.load(stream, deadline, () => undefined).catch(unlessRestored);
-      }
-    } finally {
-      events.release();
-    }
-  }
-}
-
-/** After a restore, the handler runs again, to find out which events it needs now. */
-function unlessRestored(error: unknown): void {
-  if (!(error instanceof MemoirError && error.code === 'LineageChanged')) throw error;
 }
 
 /** @throws the `Rejection` of a call that was refused */

@@ -8,7 +8,7 @@ import type { Meta } from '../../log/batch.js';
 import { RECORDING } from '../../log/batches/command-record.js';
 import { MemoirError, type ErrorCode } from '../../platform/errors.js';
 import type { Transaction } from '../../txn/transaction-types.js';
-import type { OldEvents } from '../events/old-events.js';
+import { LACKS_EVENTS } from '../../txn/transaction.js';
 import { smallerRecording } from '../recorded-commands/command-recorder.js';
 import { runOf } from '../recorded-commands/recording-feature.js';
 import type { StoredRecording } from '../recorded-commands/stored-record.js';
@@ -66,15 +66,18 @@ export async function executeCall(
   { record }: Pick<Execution, 'record'> = execution,
 ): Promise<Executed> {
   const { call, run } = execution;
-  const progress: { tx?: Transaction<Tables>; thrown?: { readonly error: unknown } | undefined } = {};
+  const progress: { tx?: Transaction<Tables> | undefined; thrown?: { readonly error: unknown } | undefined } = {};
   const body: Body = (tx) => {
     progress.tx = tx;
     progress.thrown = undefined;
     try {
       return runOnce(tx, call, () => run(tx));
     } catch (error) {
-      progress.thrown = { error };
+      if (!lacksEvents(tx)) progress.thrown = { error };
       throw error;
+    } finally {
+      // A run that lacks events does not count: either the handler runs again, or the store has failed to load them.
+      if (lacksEvents(tx)) progress.tx = undefined;
     }
   };
   const isConfirmed = store.requireConfirmation(body);
@@ -119,21 +122,6 @@ function mayBeDueToMeta(error: unknown): boolean {
   return error instanceof MemoirError && (error.code === 'BatchTooLarge' || error.code === 'MetaInvalid');
 }
 
-/**
- * Runs a handler with the events that were loaded from a shared log.
- *
- * @param missing gets the streams that must be loaded first
- * @throws `Aborted` if there are any, even if the handler has caught its error
- */
-export function runWithEvents(tx: object, events: OldEvents, missing: Set<string>, run: () => unknown): unknown {
-  events.provide(tx, missing);
-  try {
-    const value = run();
-    // `runOnce` refuses an asynchronous handler, whatever it has read.
-    if (value instanceof Promise) missing.clear();
-    if (missing.size === 0) return value;
-  } catch (error) {
-    if (missing.size === 0) throw error;
-  }
-  throw new MemoirError('Aborted', 'the command needs events that are not in memory');
+function lacksEvents(tx: object): boolean {
+  return (tx as { readonly [LACKS_EVENTS]?: boolean })[LACKS_EVENTS] === true;
 }

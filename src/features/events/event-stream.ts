@@ -1,7 +1,7 @@
 import type { AnyStreamEvent, StreamRange } from '../../log/events/event-stream-types.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { cloneStored } from '../../codecs/values/plain-data.js';
-import type { ArchivedStream, EventLocation, ScannedStream } from '../../log/history/archive.js';
+import type { ArchivedStream, EventLocation, StreamScan } from '../../log/history/archive.js';
 import type { AnyBatch, AnyEvent } from '../../log/batch.js';
 import { lineageChangedError } from '../../log/position.js';
 import type { RetainedLog } from '../../log/history/retained-log.js';
@@ -17,14 +17,6 @@ export interface StreamSource {
   readonly tail: Pick<readonly AnyStreamEvent[], 'at'>;
   /** Removes erased values from a batch that the log has not rewritten yet. */
   readonly redacted?: (batch: AnyBatch) => AnyBatch;
-}
-
-/** How a stream gets its old events from a log that cannot be read synchronously. */
-export interface StreamScan {
-  /** What `Archive.scanStream` has found. */
-  readonly found: ScannedStream | undefined;
-  /** Called if a read needs events that `found` lacks; may throw. */
-  readonly onMissing?: () => void;
 }
 
 /** An event in the log, with its batch if that was read to find it, or one that is not in the log yet. */

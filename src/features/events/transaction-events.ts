@@ -12,7 +12,7 @@ import {
   type OpenStream,
   type StreamHeads,
 } from './emitted-events.js';
-import { LoggedStream, type StreamScan } from './event-stream.js';
+import { LoggedStream } from './event-stream.js';
 import type { StreamReader } from './stream-state/stream-reader.js';
 import type { ReadRow } from './stream-state/stream-tables.js';
 import { TransactionStream } from './stream-state/transaction-stream.js';
@@ -38,8 +38,6 @@ export class TransactionEvents implements BatchEvents {
   truncations: Map<string, number> | undefined;
   /** The truncated streams that the transaction forgets, unless events follow the truncation. */
   forgotten: Set<string> | undefined;
-  /** Set if the caller of the transaction loads the events that are not in memory. */
-  scanOf: ((stream: string) => StreamScan) | undefined;
   readonly #tx: OpenTransaction;
   readonly #context: EventContext;
   readonly #emitted: EmittedEvents;
@@ -83,7 +81,8 @@ export class TransactionEvents implements BatchEvents {
     const own = this.emitted.inStream(name, this.#tx);
     const { openStream, streamState, rows } = this.#context;
     const logged = openStream(name, this.emitted.headOf(name), own);
-    if (this.scanOf !== undefined) LoggedStream.useScan(logged, this.scanOf(name));
+    const scan = this.#tx.streamLoader?.scanOf(this.#tx, name);
+    if (scan !== undefined) LoggedStream.useScan(logged, scan);
     const truncated = (): number => this.truncations?.get(name) ?? 1;
     return new TransactionStream(streamState.openIn(logged, rows, own, truncated), logged, this);
   }

@@ -32,6 +32,11 @@ export function commitMerge(parts: MergeParts, writer: Pick<StoreWriter, 'transa
   }, merge.options);
 }
 
+/** True if the unchecked options of a merge or an undo ask for a preview. */
+export function isDryRun(options: { readonly dryRun?: unknown } | undefined): boolean {
+  return options?.dryRun === true;
+}
+
 /** Returns the `MergePreview`. */
 export function previewMerge(parts: MergeParts, writer: StoreWriter, merge: Merge): unknown {
   let found: FoundConflicts = { conflicts: [], resolved: [] };

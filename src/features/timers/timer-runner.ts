@@ -15,7 +15,6 @@ import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { NO_OPTIONS } from '../../txn/transaction-runner.js';
 import { PublicTransaction } from '../../txn/transaction.js';
-import { runWithEvents } from '../commands/execute-call.js';
 import { Rejection, rejectionReason } from '../commands/rejection.js';
 import type { EventParts } from '../events/events-feature.js';
 import { oldEventsOf, type OldEvents } from '../events/old-events.js';
@@ -176,10 +175,12 @@ export class TimerRunner implements DueWork {
     const meta = firingMeta(row);
     if (commandOfTimer(row) === undefined) return this.#fire(row, time, meta);
     const { projectionGuard, settings, log } = this.#parts;
-    const run = (tx: PublicTransaction) =>
+    const run = (tx: PublicTransaction): void => {
+      missed.provide(tx);
       projectionGuard.withoutStaleReads(() => runCommandOf(tx, row, settings, log.lineage));
+    };
     try {
-      return this.#fire(row, time, meta, (tx) => missed.watch(tx, () => run(tx)));
+      return this.#fire(row, time, meta, run);
     } catch (error) {
       if (!(error instanceof Rejection)) throw error;
       return this.#fire(row, time, { ...meta, code: rejectionReason(error).code, outcome: 'rejected' });
@@ -218,10 +219,9 @@ class MissedEvents {
     return this.#streams.size > 0;
   }
 
-  /** Runs a handler. @throws `Aborted` if it has missed events, even if it has caught that error */
-  watch(tx: object, handler: () => void): void {
-    if (this.#events === undefined) handler();
-    else runWithEvents(tx, this.#events, this.#streams, handler);
+  /** Gives `tx` the loaded events. If it misses others, it fails with `Aborted`. */
+  provide(tx: object): void {
+    this.#events?.provide(tx, this.#streams);
   }
 
   /** Repeats `fire` until no command misses events, and returns all outcomes. */

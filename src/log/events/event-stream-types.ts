@@ -36,7 +36,9 @@ export interface StreamRange {
 /**
  * The events of one stream, as of the time of the call.
  *
- * In a transaction, `tx.stream` also shows the events that the transaction has emitted.
+ * In a transaction, `tx.stream` also shows the events that the transaction has emitted. On a shared log, a body that
+ * needs events which are not in memory runs again once they are loaded, for each such stream. `with`, and `transact` of
+ * a fork, cannot wait for that, and throw `OffsetCompacted`.
  */
 export interface EventStream<E extends Events = NoEvents> {
   readonly name: string;

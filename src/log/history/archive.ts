@@ -164,3 +164,11 @@ export function eventsIn(batch: AnyBatch, name: string): FoundEvent[] {
   }
   return found;
 }
+
+/** How a stream gets its old events from a log that cannot be read synchronously. */
+export interface StreamScan {
+  /** What `Archive.scanStream` has found. */
+  readonly found: ScannedStream | undefined;
+  /** Called if a read needs events that `found` lacks; may throw. */
+  readonly onMissing?: () => void;
+}

@@ -2,13 +2,12 @@ import type { Observable } from 'rxjs';
 
 import type { Events } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
-import { copyGraph } from '../../codecs/values/copy-graph.js';
+import { isDryRun } from '../../features/merge/run-merge.js';
 import type { FiredTimers } from '../../features/timers/timer-types.js';
 import { isRange } from '../../features/undo/undo-range.js';
 import type { UndoTarget } from '../../features/undo/undo-types.js';
 import type { Position } from '../../log/position.js';
-import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
-import type { Appended, Body } from '../../txn/transaction-types.js';
+import type { AnyBody } from '../../txn/transaction-runner.js';
 import { REQUIRE_CONFIRMATION, type SharedInternals } from '../internals.js';
 import { LoggedStore, type LoggedStoreParts } from '../logged-store.js';
 import { STORE_PARTS } from '../store-reader.js';
@@ -45,11 +44,6 @@ export class SharedLogStore<S extends Tables, E extends Events>
     return this.#parts.election.current.role;
   }
 
-  /** Copies the options, since the caller may change them before the body runs, or runs again. */
-  override transact<A>(body: Body<S, A, E>, options?: AnyTransactOptions): Promise<Appended<S, A, E>> {
-    return super.transact(body, copyGraph(options));
-  }
-
   /** Syncs first, so that timers which other processes have just set fire too. */
   override fireTimers(): Promise<FiredTimers> {
     return this.#afterSync(() => super.fireTimers());
@@ -79,8 +73,4 @@ export class SharedLogStore<S extends Tables, E extends Events>
   async sync(): Promise<void> {
     return this.#parts.writer.sync();
   }
-}
-
-function isDryRun(options: { readonly dryRun?: unknown } | undefined): boolean {
-  return options?.dryRun === true;
 }

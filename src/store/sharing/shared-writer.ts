@@ -14,11 +14,12 @@ import { rebuildOrDefer } from '../rebuilds/rebuild-or-defer.js';
 import type { RestoreOptions } from '../types/options.js';
 import { missingUpgrades } from '../../features/upgrades/pending-upgrades.js';
 import { runUpgrades } from '../../features/upgrades/run-upgrades.js';
+import { oldEventsOf } from '../../features/events/old-events.js';
+import { CallOrder } from '../writers/call-order.js';
 import type { DurableWriter, StaleReadCheck } from '../writers/durable-writer.js';
 import type { FullWriter } from '../writers/full-writer.js';
 import { LOSSES_MIN, type AppendTurns } from './append-turns.js';
 import { BlockReceiver, type BlockReceiverParts } from './block-receiver.js';
-import { CallOrder } from './call-order.js';
 import { HeadConfirmer } from './head-confirmer.js';
 import { sharedErasureLog } from './shared-erasure.js';
 import { recordRelease } from '../../features/encoding/log-history.js';
@@ -32,13 +33,14 @@ export interface SharedWriterParts extends BlockReceiverParts {
 /**
  * Commits to a log that other processes write to, too. Transactions that were not in the log yet when another process
  * appended are reverted, and run again on the new state. Those without a batch run again if they have read old rows.
+ * One that misses old events runs again when they are loaded, and later calls wait for it.
  */
 export class SharedWriter implements FullWriter {
   readonly isAsync = true;
   readonly #parts: SharedWriterParts;
   readonly #receiver: BlockReceiver;
   readonly #confirmer: HeadConfirmer;
-  readonly #order: CallOrder;
+  readonly order: CallOrder;
   /** The bodies whose errors must be confirmed: see `requireConfirmation`. */
   readonly #strictBodies = new WeakSet<AnyBody>();
   /** Calls that have not ended. */
@@ -57,10 +59,11 @@ export class SharedWriter implements FullWriter {
     this.#receiver = new BlockReceiver(shared, () => this.#calls.size > 0);
     const { queue, log, plan, turns } = shared;
     this.#confirmer = new HeadConfirmer({ queue, sync: () => this.#catchUp(), timeoutMs: plan.timeoutMs });
-    this.#order = new CallOrder({
+    this.order = new CallOrder({
       queue,
       whenResumed: () => this.#receiver.whenResumed(),
-      whenReady: () => turns.ready().then(() => this.#exclusiveCall),
+      whenReady: () => (this.#hasManyWriters ? turns.ready() : Promise.resolve()).then(() => this.#exclusiveCall),
+      hasExclusiveCall: () => this.#exclusiveCall !== undefined,
     });
     const { onAppended } = queue;
     log.onAccepted = (block) => {
@@ -349,28 +352,45 @@ export class SharedWriter implements FullWriter {
     return call;
   }
 
+  /** Repeats an attempt after each conflict, and after each load of old events that it has missed. */
   async #retryConflicts<A>(attempt: () => Promise<A>, isExclusive = false): Promise<A> {
-    const { turns, log } = this.#parts;
-    const place = this.#order.nextPlace();
+    const { turns, log, parts } = this.#parts;
+    const { order } = this;
+    const place = order.nextPlace();
+    // An exclusive call waits for no other call, because they all wait for it.
+    const events = isExclusive ? undefined : oldEventsOf(parts);
     let { epoch } = log;
-    for (let conflicts = 0; ; conflicts++) {
-      if (this.#hasManyWriters && !isExclusive) {
-        if (conflicts >= LOSSES_MIN) turns.ask();
-        do await this.#order.wait(place);
-        while (this.#order.isBlocked);
-      } else {
-        if (conflicts > 0) await this.#receiver.whenResumed();
-        if (this.#hasManyWriters) await turns.ready();
-        else if (this.#exclusiveCall !== undefined && !isExclusive) await this.#exclusiveCall;
+    let conflicts = 0;
+    let isLoading = false;
+    try {
+      for (;;) {
+        if (!isLoading && (isExclusive || !this.#hasManyWriters)) {
+          if (conflicts > 0) await this.#receiver.whenResumed();
+          if (this.#hasManyWriters) await turns.ready();
+          else if (this.#exclusiveCall !== undefined && !isExclusive) await this.#exclusiveCall;
+        }
+        // A nested call must fail immediately.
+        const isQueued = order.hasQueuedCalls && !parts.transactions.isRunning;
+        if (!isExclusive && (this.#hasManyWriters || isLoading || isQueued)) {
+          if (this.#hasManyWriters && conflicts >= LOSSES_MIN) turns.ask();
+          do await order.wait(place);
+          while (order.isBlocked);
+        }
+        if (conflicts > 0 && (log.epoch !== epoch || log.isOutdated)) throw rewoundRefusal();
+        ({ epoch } = log);
+        this.#receiver.checkReceiving();
+        try {
+          const result = order.attempt(events, attempt);
+          isLoading = result === undefined;
+          if (result !== undefined) return await result;
+        } catch (error) {
+          if (!(error instanceof LogMoved)) throw error;
+          isLoading = false;
+          conflicts++;
+        }
       }
-      if (conflicts > 0 && (log.epoch !== epoch || log.isOutdated)) throw rewoundRefusal();
-      ({ epoch } = log);
-      this.#receiver.checkReceiving();
-      try {
-        return await attempt();
-      } catch (error) {
-        if (!(error instanceof LogMoved)) throw error;
-      }
+    } finally {
+      events?.release();
     }
   }
 }

@@ -103,6 +103,12 @@ describe.each(Object.entries(LOGS))('an old store in %s', (_, logOf) => {
     expect((await store.transactAsync((tx) => decideOn(tx, 'rare', total, 1).state)).result).toBe(101);
   });
 
+  it('runs a decider on an old stream in `transact`, in the order of the calls', async () => {
+    const store = await open();
+    const pay = async (n: number) => (await store.transact((tx) => decideOn(tx, 'rare', total, n).state)).result;
+    expect(await Promise.all([pay(9), pay(1), pay(20)])).toEqual([100, 101, 121]);
+  });
+
   it('erases from its history, also for a reader', async () => {
     const store = await open();
     const reader = await open({ readOnly: true });

@@ -83,8 +83,11 @@ export class BatchReplayer {
           (global) => (impurity ??= global),
         ),
     };
-    const body: AnyBody = (tx) =>
-      this.#streams.provide(tx, () => runHandler(tx, watched, original, target.numbers, this.#definitions));
+    const missing = new MissingStreams();
+    const body: AnyBody = (tx) => {
+      this.#streams.provide(tx, missing);
+      return runHandler(tx, watched, original, target.numbers, this.#definitions);
+    };
     try {
       const accepted = rerun.outcome.status === 'accepted' ? meta : acceptedMeta(meta, rerun);
       const batch = target.commit(original, accepted, body, rerun.run.at);
@@ -92,7 +95,7 @@ export class BatchReplayer {
       if (rerun.call !== undefined && rerun.outcome.status === 'rejected') this.#repaired.set(rerun.call, outcome);
       return { batch, outcome, impurity };
     } catch (error) {
-      if (error instanceof MissingStreams) return error;
+      if (missing.streams.size > 0) return missing;
       if (error instanceof CannotRerun) return error.obstacle;
       // The fork of a state machine reports compacted history as the `cause` of another error.
       if (isCompacted(error) || (error instanceof MemoirError && isCompacted(error.cause)))

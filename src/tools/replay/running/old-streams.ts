@@ -5,11 +5,9 @@ import { Cancellation, type Abort } from '../../../platform/async/abort.js';
 /** The size up to which loaded events are kept for later commands. */
 const BYTES_MAX = 2 ** 26;
 
-/** Aborts a transaction that reads events which must first be loaded from a shared log. */
-export class MissingStreams extends Error {
-  constructor(readonly streams: ReadonlySet<string>) {
-    super('the command needs events that are not in memory');
-  }
+/** The result of a transaction that has read events which must first be loaded from a shared log. */
+export class MissingStreams {
+  readonly streams = new Set<string>();
 }
 
 /** Caches old events for handlers. A transaction cannot wait, so it runs again once its events are loaded. */
@@ -24,18 +22,9 @@ export class OldStreams {
     this.#signal = signal;
   }
 
-  /** @throws `MissingStreams`, even if the handler has caught the error of its read */
-  provide(tx: object, handle: () => unknown): unknown {
-    if (this.#events === undefined) return handle();
-    const missing = new Set<string>();
-    this.#events.provide(tx, missing);
-    try {
-      const value = handle();
-      if (missing.size === 0) return value;
-    } catch (error) {
-      if (missing.size === 0) throw error;
-    }
-    throw new MissingStreams(missing);
+  /** Gives `tx` the loaded events. If it needs more, it adds their stream to `missing`, and fails. */
+  provide(tx: object, missing: MissingStreams): void {
+    this.#events?.provide(tx, missing.streams);
   }
 
   async load({ streams }: MissingStreams): Promise<void> {

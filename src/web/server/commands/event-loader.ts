@@ -7,7 +7,6 @@
 // - Events count as the user's memory from their load until the command has its outcome. A user has one load at a time.
 
 import { MemoirError, unlessAborted, type Steps } from '../../../core/facade.js';
-import { runWithEvents } from '../../../features/commands/execute-call.js';
 import { internalsOf, OLD_EVENTS, type OldEvents } from '../../../store/facade.js';
 import { ProblemError } from '../http/problems.js';
 import type { RequestContext } from '../request-context.js';
@@ -103,7 +102,10 @@ export class EventLoader {
 
 function startAttempt(events: OldEvents, work: Work, commit: Commit): Attempt {
   const missing = new Set<string>();
-  const run: Work['run'] = (tx) => runWithEvents(tx, events, missing, () => work.run(tx));
+  const run: Work['run'] = (tx) => {
+    events.provide(tx, missing);
+    return work.run(tx);
+  };
   const executed = commit({ ...work, run });
   // Avoid an unhandled rejection: nothing awaits an attempt that is already known to lack events.
   executed.catch(() => undefined);

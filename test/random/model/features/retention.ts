@@ -1,8 +1,10 @@
 // The log retains everything, and memory next to nothing, so that the past is read from the log.
+import { decideOn } from '../../../../src/entries/index.js';
 import { feature } from '../harness/feature.js';
-import { IN_FILES, ON_A_LOG } from '../harness/kinds.js';
+import { ON_A_LOG } from '../harness/kinds.js';
 import { expectTrue } from '../harness/match.js';
 import { statement } from '../harness/part.js';
+import { listing } from './streams-as-state.js';
 
 export const retention = feature({
   name: 'history on disk',
@@ -16,11 +18,19 @@ export const retention = feature({
     logOptions: () => ({ snapshotEvery: { batches: snapshotEvery } }),
     statements: {
       'read old events': statement({
-        kinds: IN_FILES,
         isSyncOnly: true,
+        mayLoad: true,
         run(tx) {
           if (world.model.keptFrom > 1) return undefined;
           return Array.from(tx.stream('north').read(), ({ data }) => data['no']);
+        },
+      }),
+      'decide on old events': statement({
+        isSyncOnly: true,
+        mayLoad: true,
+        run(tx) {
+          if (world.model.keptFrom > 1) return undefined;
+          return decideOn(tx as never, 'north', listing as never, undefined).state;
         },
       }),
     },

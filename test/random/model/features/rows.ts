@@ -54,7 +54,7 @@ export function drawScript(random: TestRandom, world: World): Script {
     ...(random.bool(0.3) && { note: random.pick(TEXTS) }),
     ...(random.bool(0.2) && { person: random.pick(KEYS.people), age: 36 }),
   };
-  return { calls: world.transactions.drawCalls(random), meta, ...(random.bool(0.2) && { throws: true }) };
+  return { calls: world.transactions.drawCalls(random, false, true), meta, ...(random.bool(0.2) && { throws: true }) };
 }
 
 export const rows = feature({

@@ -10,7 +10,7 @@ import { withoutRecording } from '../../../../src/log/batches/command-record.js'
 const STREAM = 'north-east';
 
 /** Lists the numbers of the events, in a state that it modifies. The model folds the whole stream each time. */
-const listing = decider({
+export const listing = decider({
   initialState: (): unknown[] => [],
   evolve(numbers, { data }: { type: string; data: Event['data'] }) {
     numbers.push(data['no']);

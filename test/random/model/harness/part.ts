@@ -91,6 +91,8 @@ export interface Step<A = unknown> extends Action<A> {
 export interface Statement<A = unknown> extends Action<A> {
   /** It gives other results in `transactAsync`. */
   readonly isSyncOnly?: boolean;
+  /** It can need events that a shared log must load, which a dry run or a fork cannot wait for. */
+  readonly mayLoad?: boolean;
   run(tx: Tx, args: A): unknown;
 }
 

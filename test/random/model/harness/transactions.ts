@@ -1,5 +1,5 @@
 import type { TestRandom } from '../../../support/random/test-random.js';
-import type { Deployment, KindName } from './kinds.js';
+import { SHARED, type Deployment, type KindName } from './kinds.js';
 import { anyOf, expectMatch, expectTrue, matches } from './match.js';
 import { difference, sortBy, type Draft, type Entry, type Model } from './model.js';
 import { attempt, attemptAsync, inTime, Refusal, type Outcome } from './outcome.js';
@@ -71,8 +71,11 @@ export class Transactions {
     }
   }
 
-  drawCalls(random: TestRandom, isAsync = false): Call[] {
-    const statements = this.#statements().filter(([, { isSyncOnly }]) => !(isAsync && isSyncOnly === true));
+  /** @param canLoad whether the calls run only in real transactions of the store */
+  drawCalls(random: TestRandom, isAsync = false, canLoad = false): Call[] {
+    const statements = this.#statements()
+      .filter(([, { isSyncOnly }]) => !(isAsync && isSyncOnly === true))
+      .filter(([, { mayLoad }]) => canLoad || mayLoad !== true || !this.world.is(SHARED));
     return Array.from({ length: random.between(1, 5) }, () => drawCall(random, statements));
   }
 

@@ -117,7 +117,7 @@ describe('a repeated decision', () => {
     expect(await countRuns()).toBe(2);
     for (let i = 0; i < 2; i++) await countRuns();
     expect([await countRuns(), await countRuns()]).toEqual([1, 1]);
-    await expect(store.transact((tx) => decideOn(tx, 's', by, 1))).rejects.toMatchObject({ code: 'OffsetCompacted' });
+    expect(() => store.with((tx) => decideOn(tx, 's', by, 1))).toThrow('cannot wait for');
   });
 
   it('is not given what an asynchronous transaction has read from before an erasure', async () => {

@@ -1,0 +1,68 @@
+import { oldEventsOf } from '../../features/events/old-events.js';
+import type { VerifiedSnapshot } from '../../features/snapshots/verified-snapshot.js';
+import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
+import type { FullParts } from '../full-parts.js';
+import type { RestoreOptions } from '../types/options.js';
+import { CallOrder, type CallOrderParts } from './call-order.js';
+import { DurableWriter, type DurableWriterParts } from './durable-writer.js';
+
+const ONLY_WRITER: CallOrderParts = {
+  queue: { takeBacks: 0 },
+  whenResumed: () => Promise.resolve(),
+  whenReady: () => Promise.resolve(),
+  hasExclusiveCall: () => false,
+};
+
+/**
+ * Commits to an exclusive log that cannot be read synchronously, such as a program's own `ByteLog`. A transaction that
+ * misses old events runs again when they are loaded, and later calls wait for it.
+ */
+export class LoadingWriter extends DurableWriter {
+  readonly order = new CallOrder(ONLY_WRITER);
+  readonly #parts: FullParts;
+
+  constructor(given: DurableWriterParts) {
+    super(given);
+    this.#parts = given.parts;
+  }
+
+  get mayBeBehind(): boolean {
+    return this.order.hasQueuedCalls;
+  }
+
+  override transact(body: AnyBody, options: AnyTransactOptions): Promise<unknown> {
+    if (!this.#parts.streams.isOpen) return this.#inOrder(() => super.transact(body, options));
+    return this.#inOrder(() => this.transactAccepted(body, options));
+  }
+
+  override commit<A>(append: () => A): Promise<A> {
+    return this.order.hasQueuedCalls ? this.#inOrder(() => super.commit(append)) : super.commit(append);
+  }
+
+  override restore(snapshot: Uint8Array | VerifiedSnapshot, options: RestoreOptions): Promise<void> {
+    return this.#inOrder(() => super.restore(snapshot, options));
+  }
+
+  override close(): Promise<void> {
+    return this.#inOrder(() => super.close());
+  }
+
+  async #inOrder<A>(attempt: () => Promise<A>): Promise<A> {
+    const { order } = this;
+    const place = order.nextPlace();
+    const events = oldEventsOf(this.#parts);
+    try {
+      // A nested call must fail immediately.
+      for (let mustWait = order.hasQueuedCalls && !this.#parts.transactions.isRunning; ; mustWait = true) {
+        if (mustWait) {
+          do await order.wait(place);
+          while (order.isBlocked);
+        }
+        const result = order.attempt(events, attempt);
+        if (result !== undefined) return await result;
+      }
+    } finally {
+      events?.release();
+    }
+  }
+}
