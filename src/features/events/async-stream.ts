@@ -1,5 +1,5 @@
-// A stream's own reads are synchronous, because transactions use them. On a shared log, such a read can need events that
-// only the database has. It is then interrupted, the events are loaded, and the read runs again.
+// A stream's own reads are synchronous, because transactions use them. On a shared log, such a read can need events
+// that only the database has. It is then interrupted, the events are loaded, and the read runs again.
 
 import type { AnyStreamEvent, StreamRange } from '../../log/events/event-stream-types.js';
 import { unlessAborted, type Abort } from '../../platform/async/abort.js';
@@ -38,13 +38,21 @@ export class AsyncStream {
   }
 
   get floor(): Promise<number> {
-    return new EventReads(this.#parts, this.#open.logged, undefined).run(() => this.#open.stream.floor);
+    return this.#findFloor();
   }
 
   read({ signal, ...range }: StreamRange & ReadOptions = {}): AsyncIterable<AnyStreamEvent> {
     const { limit } = spanOf(range, this.head);
     const reads = new EventReads(this.#parts, this.#open.logged, signal);
     return { [Symbol.asyncIterator]: () => this.#events(reads, { ...range, limit }) };
+  }
+
+  async #findFloor(): Promise<number> {
+    const { retained, streams } = this.#parts;
+    const reads = new EventReads(this.#parts, this.#open.logged, undefined);
+    // Another process may have deleted batches of a shared log.
+    if (retained.retainedFrom < retained.floor && streams.isOpen) await retained.archive!.findFloor();
+    return reads.run(() => this.#open.stream.floor);
   }
 
   async *#events(reads: EventReads, range: StreamRange & { limit: number }): AsyncGenerator<AnyStreamEvent, void> {

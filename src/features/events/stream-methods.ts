@@ -12,8 +12,8 @@ import { refuseWrittenStream } from './transaction-events.js';
 
 export interface StreamMethods<E extends Events, IsAsync extends boolean> {
   /**
-   * Opens an event stream. On a store that may have to read a log, its `read` returns an async iterable, and its `floor`
-   * is a promise. The body of a transaction cannot wait for those, and uses `tx.stream`.
+   * Opens an event stream. On a store that may have to read a log, its `read` returns an async iterable, and its
+   * `floor` is a promise. The body of a transaction cannot wait for those, and uses `tx.stream`.
    *
    * @throws `OptionInvalid`
    */

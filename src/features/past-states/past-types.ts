@@ -148,10 +148,10 @@ export interface PastMethods<S extends Tables, E extends Events, Time, IsAsync e
     range: HistoryRange<Time> & ReadOptions,
   ): Awaitable<IsAsync, readonly RowChange<RowOf<S[N]>>[]>;
   /**
-   * Iterates over batches, each with a view of the state after it: `for await (const { batch, view } of store.steps())`.
-   * The order is oldest first, or newest first if `from` is after `to`. Each iteration closes the previous view. The
-   * cost of a step depends on the size of its batch, not of the state; only the first step outside the row versions in
-   * memory loads a state, as `asOf` does.
+   * Iterates over batches, each with a view of the state after it: `for await (const { batch, view } of
+   * store.steps())`. The order is oldest first, or newest first if `from` is after `to`. Each iteration closes the
+   * previous view. The cost of a step depends on the size of its batch, not of the state; only the first step outside
+   * the row versions in memory loads a state, as `asOf` does.
    *
    * @throws `OffsetCompacted`, also during iteration if retention removes the next batch; `OffsetInFuture`,
    *   `LineageChanged`

@@ -52,9 +52,10 @@ export interface ProjectOptions {
   /** Batches folded per turn of the event loop. Default: 256. */
   readonly batches?: number;
   /**
-   * How much history the projection keeps. A build from the log computes that history, back to the store's `retainedFrom`,
-   * or on a shared log to the oldest batch in memory, unless a projection that it reads was rebuilt or erased. Default: the store's `keep`, or else a window of 100,000
-   * batches; if the log has outgrown the store's `keep`, only from the end of the build on.
+   * How much history the projection keeps. A build from the log computes that history, back to the store's
+   * `retainedFrom`, or on a shared log to the oldest batch in memory, unless a projection that it reads was rebuilt or
+   * erased. Default: the store's `keep`, or else a window of 100,000 batches; if the log has outgrown the store's
+   * `keep`, only from the end of the build on.
    */
   readonly keep?: Keep;
   /**
@@ -158,9 +159,9 @@ export interface ReadableStore<
    * - Transactions queued for the log fail with `PendingFull`, unless you have set `pendingBytesMax`.
    * - While a snapshot or an erasure holds that much history, each commit waits up to a second for it.
    *
-   * `history`, `diff`, the load of a stream, `erase`, `replay`, the undo of a range and the load of a past state fail with
-   * `HistoryFull` and the reason `PastTooLarge` if they would fill over four fifths of the heap, alone or together.
-   * Read shorter ranges.
+   * `history`, `diff`, the load of a stream, `erase`, `replay`, the undo of a range and the load of a past state fail
+   * with `HistoryFull` and the reason `PastTooLarge` if they would fill over four fifths of the heap, alone or
+   * together. Read shorter ranges.
    */
   stats(): StoreStats<S>;
   /**
@@ -270,7 +271,8 @@ export interface CheckableStore<
    *
    * A batch goes first to live queries, then to change streams in the order of subscription. A store in memory delivers
    * its old batches during `subscribe`. A store that may have to read a log always delivers them after `subscribe` has
-   * returned: with `markers`, `caughtUp` says when they have arrived. If such a store closes first, the error `StoreClosed` has the `offset` to resume at.
+   * returned: with `markers`, `caughtUp` says when they have arrived. If such a store closes first, the error
+   * `StoreClosed` has the `offset` to resume at.
    *
    * - If a reader of tables resumes across an erasure or a migration, `onError` gets `ErasureMissed` or `CopyOutdated`.
    *   The latter needs a stored batch from before the migration. If the reader keeps no copy, give its stream

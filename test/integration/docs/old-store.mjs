@@ -1,4 +1,5 @@
-// Replaces `openStore` and `fileLog` in the manual's programs, so that each store behaves as it does when its log is long.
+// Replaces `openStore` and `fileLog` in the manual's programs, so that each store behaves as it does when its log is
+// long.
 import { createHash } from 'node:crypto';
 import { resolve } from 'node:path';
 

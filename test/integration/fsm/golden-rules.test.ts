@@ -40,12 +40,15 @@ async function clusterWith(entries: readonly Entry[]) {
 }
 
 describe('a machine with entries of 0.12', () => {
-  it.each(golden.machines)('gives them their outcomes with previous: $options', ({ options, entries, ...wanted }) => {
-    const { fsm } = machine({ previous: options });
-    fsm.applyBatch(decoded(entries));
-    const { rejected, stateHash } = summaryOf({ store: fsm.store as never, stateHash: fsm.stateHash() });
-    expect([rejected, stateHash]).toEqual([wanted.rejected, wanted.stateHash]);
-  });
+  it.each(golden.machines)(
+    'gives them their outcomes with previous: $options',
+    async ({ options, entries, ...wanted }) => {
+      const { fsm } = machine({ previous: options });
+      fsm.applyBatch(decoded(entries));
+      const { rejected, stateHash } = await summaryOf({ store: fsm.store as never, stateHash: fsm.stateHash() });
+      expect([rejected, stateHash]).toEqual([wanted.rejected, wanted.stateHash]);
+    },
+  );
 
   it.each(golden.machines)('continues their snapshot with previous: $options', async (recorded) => {
     const { fsm, run } = machine({ previous: recorded.options });
@@ -177,7 +180,7 @@ describe('a node with entries of 0.12', () => {
     for (const stated of [options, { freezeRows }]) {
       const { node, listener } = await follower({ ...upgradeOf({ ...release, ...stated }, release), mode });
       await listener.apply(decoded(entries));
-      expect(summary(node)).toEqual(wanted);
+      expect(await summary(node)).toEqual(wanted);
     }
   });
 

@@ -83,7 +83,9 @@ const PAST_READS: Record<string, (store: Store) => Promise<unknown>> = {
     ),
 };
 
-/** Expects the same result from a store in memory, and from a durable one on which three of four batches are pending. */
+/**
+ * Expects the same result from a store in memory, and from a durable one on which three of four batches are pending.
+ */
 async function expectAsInMemory(read: (store: Store) => Promise<unknown>): Promise<void> {
   let time = 0;
   const clock = () => time;

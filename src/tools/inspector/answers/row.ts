@@ -95,7 +95,9 @@ async function changesNear(source: Source, table: string, key: unknown, offset: 
   return [...after.toReversed(), ...before];
 }
 
-/** The batches from one offset up to or down to another, which is excluded. Batches can be large, so it starts with one. */
+/**
+ * The batches from one offset up to or down to another, which is excluded. Batches can be large, so it starts with one.
+ */
 async function* batchesBetween(source: Source, from: number, to: number): AsyncGenerator<AnyBatch> {
   for (let at = from, count = 1; at !== to; count = Math.min(2 * count, BATCHES_AT_ONCE)) {
     const next = at < to ? Math.min(to, at + count) : Math.max(to, at - count);

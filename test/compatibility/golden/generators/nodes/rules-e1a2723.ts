@@ -85,8 +85,8 @@ type Name = keyof ReturnType<typeof program>['commands'];
 const toText = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64');
 
 /** What a test compares: the outcome and the sequences of each batch, and the state. */
-export function summaryOf({ store, stateHash }: Pick<Fsm.Fsm<never, never>, 'store'> & { stateHash: string }) {
-  const batches = Array.from({ length: store.head }, (_, i) => store.batch(i + 1));
+export async function summaryOf({ store, stateHash }: { store: index.ReadableStore<never>; stateHash: string }) {
+  const batches = await Array.fromAsync({ length: store.head }, (_, i) => store.batch(i + 1));
   return {
     rejected: batches.filter(({ meta }) => meta['outcome'] === 'rejected').map(({ meta }) => meta['command']),
     sequences: batches.flatMap(({ sequences = {} }) =>
@@ -107,7 +107,7 @@ async function ofMachine(old: Old, options: object) {
     entries.push({ ...entry, data: toText(entry.data) });
     if (i === 0) for await (const chunk of fsm.snapshot().persist()) filled.push(chunk);
   }
-  const { rejected, stateHash } = summaryOf({ store: fsm.store as never, stateHash: fsm.stateHash() });
+  const { rejected, stateHash } = await summaryOf({ store: fsm.store as never, stateHash: fsm.stateHash() });
   return { options, rejected, stateHash, entries, firstSnapshot: toText(Buffer.concat(filled)) };
 }
 
@@ -125,7 +125,7 @@ async function ofNode(old: Old, options: object) {
     });
   await using node = await old.openNode({ ...definitions, ...options, consensus: { start } });
   for (const name of Object.keys(definitions.commands)) await node.run(name as Name, null).catch(() => undefined);
-  return { options, ...summaryOf({ store: node.store as never, stateHash: node.stateHash() }), entries };
+  return { options, ...(await summaryOf({ store: node.store as never, stateHash: node.stateHash() })), entries };
 }
 
 async function write(dir: string, checkout: string): Promise<void> {
