@@ -18,11 +18,13 @@ async function write(): Promise<Times> {
 }
 
 /** The time of a read of each quiet account, in ms for one. */
-function timePerAccount(pastOf: (account: string) => readonly unknown[]): number {
+async function timePerAccount(
+  pastOf: (account: string) => readonly unknown[] | Promise<readonly unknown[]>,
+): Promise<number> {
   collectYoung();
   const begin = performance.now();
   for (let i = 0; i < QUIET_ACCOUNTS; i++)
-    if (pastOf(`account-${i}`).length !== QUIET_EVENTS) throw new Error(`account-${i} lacks events`);
+    if ((await pastOf(`account-${i}`)).length !== QUIET_EVENTS) throw new Error(`account-${i} lacks events`);
   return (performance.now() - begin) / QUIET_ACCOUNTS;
 }
 
@@ -36,13 +38,13 @@ async function read(): Promise<Times> {
   const asOf = performance.now() - begin;
   past.close();
   const select = openEvents(dir).prepare('select * from events where stream = ? order by position');
-  const pass = () => ({
-    stream: timePerAccount((id) => [...bank.stream(id).read()]),
-    history: timePerAccount((id) => bank.history('accounts', id)),
-    sqlite: timePerAccount((id) => Array.from(select.iterate(id), parse)),
+  const pass = async () => ({
+    stream: await timePerAccount((id) => Array.fromAsync(bank.stream(id).read())),
+    history: await timePerAccount((id) => bank.history('accounts', id)),
+    sqlite: await timePerAccount((id) => Array.from(select.iterate(id), parse)),
   });
-  await warmUp(() => Promise.resolve(pass()));
-  return { asOf, ...pass() };
+  await warmUp(pass);
+  return { asOf, ...(await pass()) };
 }
 
 console.log(JSON.stringify({ figures: await (part === 'write' ? write() : read()) }));

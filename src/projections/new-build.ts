@@ -4,6 +4,8 @@ import type { EngineDefinitions } from '../engine/tables/engine-definitions.js';
 import { Engine } from '../engine/tables/engine.js';
 import type { PinnedState } from '../engine/views/view.js';
 import { storedVersion } from '../log/system-catalog/projection-versions.js';
+import { runSteps } from '../platform/async/steps.js';
+import { TimeSlice } from '../platform/scheduling/time-slices.js';
 import { platform } from '../platform/platform.js';
 import { OnlineBuild, type OnlineBuildOptions } from './building/online-build.js';
 import {
@@ -94,10 +96,10 @@ export function newBuild(
  * @returns the offset of that state; undefined if there is none
  * @throws `ProjectionStale` if its rows cannot be reconstructed
  */
-function loadLastFolded(
+async function loadLastFolded(
   parts: ProjectionParts,
   { definition, engine, group, upstream }: StandaloneProjection,
-): number | undefined {
+): Promise<number | undefined> {
   // Other projections in the same build need the first batches.
   if (group.length > 1 || upstream !== undefined) return undefined;
   const { projectionPast, retention, reconstruction, allMetadata } = parts;
@@ -108,7 +110,7 @@ function loadLastFolded(
   const past: Pick<PinnedState, 'tables' | 'version' | 'checkTable'> =
     projectionPast.sourceOf(offset) === 'memory'
       ? { tables: parts.engine.tables, version: retention.versions.at(offset) }
-      : reconstruction.stateAt(offset);
+      : await runSteps(reconstruction.rebuild(offset, new TimeSlice(platform)));
   for (const table of definition.tables.keys()) past.checkTable?.(table);
   copyRows(past.tables, past.version, engine);
   return offset;

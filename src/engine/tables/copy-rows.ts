@@ -61,23 +61,6 @@ function copySlotRange({ source, version, engine, table, keepsSlots }: TableCopy
   }
 }
 
-/** Replaces all rows of a table, one per step, in an engine whose earlier versions nobody reads. */
-export function* replaceRowsInSteps(engine: Engine, name: string, rows: Iterable<Row>): Generator<undefined> {
-  const table = engine.tables.get(name)!;
-  engine.begin();
-  for (let slot = 0; slot < table.rows.length; slot++) {
-    if (table.rowAt(slot, Infinity) !== undefined) engine.remove(table, slot);
-    yield;
-  }
-  for (const row of rows) {
-    const key = table.keyOf(row);
-    table.prepare(row);
-    engine.put(table, key, table.slotOf(key), row);
-    yield;
-  }
-  engine.trim(engine.endTransaction(), Infinity);
-}
-
 /** The rows of a table at a version, in any order. */
 export function* rowsOf(table: TableState, version: number): Generator<Row> {
   for (let slot = 0; slot < table.rows.length; slot++) {

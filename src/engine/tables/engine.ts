@@ -78,6 +78,17 @@ export class Engine {
     other.#tables = [];
   }
 
+  /** Moves a table of another engine into this one. Neither may have a running transaction. */
+  takeTable(other: Engine, name: string): void {
+    const table = other.#byName.get(name)!;
+    other.#byName.delete(name);
+    other.#tables = other.#tables.filter((one) => one !== table);
+    this.#byName.set(name, table);
+    this.#tables.push(table);
+    this.skipTo(other.#version);
+    this.#floor = Math.max(this.#floor, other.#floor);
+  }
+
   addTable(name: string, definition: TableDefinition): void {
     assert(!this.#byName.has(name), 'the table is new');
     const table = new TableState(name, definition);
@@ -107,6 +118,11 @@ export class Engine {
   /** Returns a version that sees the current state; later writes get a newer one. */
   captureVersion(): number {
     return this.#version++;
+  }
+
+  /** Skips unused versions, so that several engines can show a state at one version. Call it between transactions. */
+  skipTo(version: number): void {
+    this.#version = Math.max(this.#version, version);
   }
 
   /** Writes a row under its key, to the slot returned by `slotOf` or a new one. @throws what `checkStack` throws */

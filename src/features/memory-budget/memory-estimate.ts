@@ -86,13 +86,14 @@ function heapCorrection(value: unknown): number {
 }
 
 /** The memory of the cached past states. Rows that they share with the present count again. */
-export function pastStateBytes({ ranges, tables, folds }: StateReconstruction): number {
+export function pastStateBytes({ tables, folds }: StateReconstruction): number {
   let { bytes } = folds;
-  for (const { engine, versionBytes } of ranges) bytes += engineBytes(engine) + versionBytes;
-  for (const { own, weight } of tables.all) {
-    const absentKeys = weight - own.rowCountAt(Infinity);
-    bytes += tableBytes(own) + ROW_BYTES * absentKeys;
+  for (const table of tables.held) {
+    // Old row versions are assumed to be as large as the current rows.
+    const meanBytes = ROW_BYTES + rowBytes(table) / Math.max(1, table.rowCountAt(Infinity));
+    bytes += tableBytes(table) + Math.round(meanBytes * table.retainedVersions);
   }
+  for (const { own, weight } of tables.all) bytes += ROW_BYTES * (weight - own.rowCountAt(Infinity));
   return bytes;
 }
 

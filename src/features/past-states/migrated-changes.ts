@@ -3,7 +3,7 @@ import { sizeOf } from '../../codecs/values/plain-data.js';
 import { changesIn } from '../../core/past-reads.js';
 import type { DiffQuery } from '../../engine/history/past-source.js';
 import { PartialState } from './partial/partial-state.js';
-import { mayShareKeys, PastChanges, reverted, rowsAfter, sharedKeyError } from './partial/shared-keys.js';
+import { mayShareKeys, PastChanges, reverted, rowsAfter, sharedKeyError } from './loader/shared-keys.js';
 import type { PastStateParts } from './past-states-feature.js';
 import { RecomputedBatches } from './recomputed/recomputed-changes.js';
 import type { BatchReader, OffsetRange } from '../../log/history/archive.js';

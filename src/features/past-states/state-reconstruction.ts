@@ -1,62 +1,40 @@
-import { toMemoirError } from '../../codecs/bytes/value-error.js';
-import type { BatchReader } from '../../log/history/archive.js';
-import type { Feed, Listener } from '../../log/memory/feed.js';
-import { MemoirError } from '../../platform/errors.js';
-import { SYNC, type Pacer } from '../../platform/scheduling/pacer.js';
-import { runStepsNow, type Steps } from '../../platform/async/steps.js';
 import { readableAt, type IndexRegistry } from '../../engine/indexes/index-registry.js';
 import type { TableIndex } from '../../engine/indexes/table-index.js';
-import type { PinnedState } from '../../engine/views/view.js';
-import { replaceRowsInSteps, rowsOf } from '../../engine/tables/copy-rows.js';
-import { trackDuplicates } from '../../engine/tables/duplicates-after-load.js';
-import { definitionsOf } from '../../engine/tables/engine-definitions.js';
-import { Engine } from '../../engine/tables/engine.js';
-import { checkEngine } from '../consistency/check-engine.js';
-import { MERGE_THRESHOLD } from '../snapshots/merge/net-rows.js';
-import { Checkpoints, type CheckpointParts } from './checkpoints.js';
-import { LoadedRows } from './loaded-rows.js';
-import { netChanges } from './net-changes.js';
-import { FoldCache } from './recomputed/fold-cache.js';
-import { ReplayedRange } from './replayed-range.js';
 import type { HistorySettings } from '../../engine/history/retention.js';
-import { TableCache } from './partial/table-cache.js';
-import { TableLoader } from './partial/table-loader.js';
-import {
-  fromFirstUsable,
-  isUnreadable,
-  oldestSource,
-  paced,
-  preferContinuous,
-  stateSources,
-  type ChangesAfter,
-  type StateSource,
-  type StateSourceParts,
-} from './state-sources.js';
+import { Engine } from '../../engine/tables/engine.js';
+import type { PinnedState } from '../../engine/views/view.js';
+import type { Feed, Listener } from '../../log/memory/feed.js';
+import type { Steps } from '../../platform/async/steps.js';
+import { MemoirError } from '../../platform/errors.js';
+import type { Pacer } from '../../platform/scheduling/pacer.js';
+import { checkReplayed } from '../../projections/past/refusals.js';
+import { checkEngine } from '../consistency/check-engine.js';
+import { Checkpoints, type CheckpointParts } from './checkpoints.js';
+import type { PastTable } from './loader/past-table.js';
+import { sharedKeyError } from './loader/shared-keys.js';
+import type { StateSourceParts } from './loader/state-sources.js';
+import { TableCache } from './loader/table-cache.js';
+import { TableLoader } from './loader/table-loader.js';
+import { FoldCache } from './recomputed/fold-cache.js';
 
 export interface StateReconstructionParts extends CheckpointParts, StateSourceParts {
   readonly feed: Feed;
   readonly history: HistorySettings;
 }
 
-/** Each cached range is a copy of the tables, with the row versions of up to `checkpointEvery` batches. */
-const RANGES_MAX = 2;
-
 /**
- * Rebuilds past states whose row versions are not in the store's engine: loads the nearest available state into another
- * engine, and replays the batches from there. Each engine has a range of states and is cached, since a reader often
- * asks for a neighbouring state next.
+ * Holds a store's checkpoints and caches of the past, and makes whole states from the tables of a `TableLoader`. Such
+ * a state pins nothing in the store and needs no release, so its view can stay open for any time.
  */
 export class StateReconstruction implements Listener {
   readonly checkpoints: Checkpoints;
-  /** Past states of single tables, for reads that need no whole state. */
+  /** Past states of recorded tables. */
   readonly tables: TableCache;
   /** Past states of recomputed projections. */
   readonly folds: FoldCache;
   readonly parts: StateReconstructionParts;
-  /** The most recently used one comes first. */
-  #ranges: readonly ReplayedRange[] = [];
   #isBusy = false;
-  /** Unsubscribes from the feed. Set while there are cached ranges. */
+  /** Unsubscribes from the feed. Set while whole states are cached. */
   #unsubscribe: (() => void) | undefined;
 
   constructor(parts: StateReconstructionParts) {
@@ -68,40 +46,52 @@ export class StateReconstruction implements Listener {
     if (parts.history.batches !== Infinity) parts.feed.add(this.checkpoints);
   }
 
-  get ranges(): readonly ReplayedRange[] {
-    return this.#ranges;
-  }
-
-  /** The state at an offset; the log must have the next batch. It pins nothing, so it needs no release. */
-  stateAt(offset: number): PinnedState {
-    return runStepsNow(this.rebuild(offset, SYNC));
-  }
-
-  /** Like `stateAt`, with pauses if the pacer allows them. */
+  /** The state at an offset; the log must have the next batch. */
   *rebuild(offset: number, pacer: Pacer): Steps<PinnedState> {
-    const range = yield* this.#withoutCallbacks(this.#rangeWith(offset, pacer), pacer);
-    this.#ranges = [range, ...this.#ranges.filter((other) => other !== range)].slice(0, RANGES_MAX);
-    this.#unsubscribe ??= this.parts.feed.add(this);
-    return range.stateAt(offset);
+    const { engine, retained, feed } = this.parts;
+    const stamp = retained.stamp();
+    if (retained.archive !== undefined) yield* retained.archive.inspectState(offset, pacer);
+    const current = new Map(engine.tables);
+    const indexes = [...current.values()].flatMap(({ registry }) => readableAt(registry, offset));
+    const cached = this.tables.stateAt(offset, indexes);
+    if (cached !== undefined) return cached;
+    const tables = yield* this.#loadAll(offset, pacer, true);
+    const state = stateOf(tables, offset);
+    for (const table of tables) {
+      table.show(state.version);
+      delegate(table.own.registry, current.get(table.name)!.registry, indexes);
+    }
+    this.tables.add(tables, stamp, { state, indexes });
+    this.#unsubscribe ??= feed.add(this);
+    return state;
   }
 
-  /** True if a range has the tables and indexes that a view at an offset can read. */
-  #canShow(offset: number, { indexes }: ReplayedRange): boolean {
-    return isSame(indexes, this.#indexesAt(offset));
+  /** Like `rebuild`, but bypasses the cache. It starts from the nearest state, and the caller may write the engine. */
+  *rebuildUnshared(offset: number, pacer: Pacer): Steps<{ readonly pinned: PinnedState; readonly engine: Engine }> {
+    const { archive } = this.parts.retained;
+    if (archive !== undefined) yield* archive.inspectState(offset, pacer);
+    const tables = yield* this.#loadAll(offset, pacer, false);
+    const pinned = stateOf(tables, offset);
+    const engine = new Engine(new Map(), this.parts.engine.filterRows);
+    for (const table of tables) engine.takeTable(table.engine, table.name);
+    engine.trim(engine.version, Infinity);
+    return { pinned, engine };
   }
 
-  /**
-   * Runs a reconstruction, and refuses a nested one from a callback of a table definition. Asynchronous work needs no
-   * such guard, because it has exclusive use of its range.
-   */
-  *#withoutCallbacks<A>(work: Steps<A>, { isSync }: Pacer): Steps<A> {
-    if (!isSync) return yield* work;
+  /** @throws `NestedTransaction` if a callback of a table definition starts a load within a synchronous one */
+  *#loadAll(offset: number, pacer: Pacer, usesCache: boolean): Steps<readonly PastTable[]> {
+    const { retention } = this.parts;
     if (this.#isBusy) throw new MemoirError('NestedTransaction', 'a table callback used asOf; it may only use its row');
-    this.#isBusy = true;
+    // Overlapping readers would keep a state before `oldestKept` pinned for ever. Forks and erasures need the nearest.
+    const oldest = usesCache ? retention.oldestKept : retention.oldestInMemory;
+    // The pin is exempt from the limit on history, because it ends with the load and must not make writes fail.
+    const base = retention.pinState(Math.max(offset, oldest), 'the rebuild of a past state', true);
+    this.#isBusy = pacer.isSync;
     try {
-      return yield* work;
+      return yield* new TableLoader(this, offset, base, pacer).loadAll(usesCache);
     } finally {
       this.#isBusy = false;
+      base.release();
     }
   }
 
@@ -115,11 +105,10 @@ export class StateReconstruction implements Listener {
   dropCaches(): void {
     this.tables.clear();
     this.folds.clear();
-    this.#keep([]);
   }
 
   check(): void {
-    for (const { engine } of this.#ranges) checkEngine(engine);
+    for (const { engine } of this.tables.all) checkEngine(engine);
   }
 
   deliver(): void {
@@ -129,186 +118,41 @@ export class StateReconstruction implements Listener {
   trim(): void {
     this.checkpoints.trim();
     this.tables.trim();
-    this.#keep(this.#ranges.filter(({ newest }) => newest >= this.parts.retained.retainedFrom - 1));
-  }
-
-  reset(): void {
-    this.#keep([]);
-  }
-
-  #keep(ranges: readonly ReplayedRange[]): void {
-    this.#ranges = ranges;
-    if (ranges.length > 0) return;
+    if (this.tables.stateCount > 0) return;
     this.#unsubscribe?.();
     this.#unsubscribe = undefined;
   }
 
-  *#rangeWith(offset: number, pacer: Pacer): Steps<ReplayedRange> {
-    const { retained, retention } = this.parts;
-    const { checkpointEvery } = retention;
-    if (retained.archive !== undefined) yield* retained.archive.inspectState(offset, pacer);
-    const ranges = this.#ranges.filter((range) => this.#canShow(offset, range));
-    const cached = ranges.find((one) => one.has(offset));
-    if (cached !== undefined) return cached;
-    // A range can be extended only if the log still has the batch after it.
-    const oldest = oldestSource(this.parts, offset, pacer);
-    const near = ranges.find((one) => one.newest >= oldest && one.canReach(offset, checkpointEvery));
-    if (near === undefined) return yield* this.#newRange(offset, checkpointEvery, pacer);
-    // Take the range out of the cache, so that no other reader extends it meanwhile.
-    this.#ranges = this.#ranges.filter((other) => other !== near);
-    if (yield* this.#hasDiscontinuity(near.oldest, offset, pacer))
-      return yield* this.#newRange(offset, checkpointEvery, pacer);
-    yield* near.extendTo(offset, this.#batchReader(pacer));
-    return near;
-  }
-
-  /**
-   * A range that ends at an offset. If the nearest state is of no use, or the batches from there cannot be read, it
-   * tries others.
-   *
-   * @param length the most states that it keeps before the one at the offset
-   */
-  *#newRange(offset: number, length: number, pacer: Pacer): Steps<ReplayedRange> {
-    this.parts.retained.usage.beforeCaching();
-    const cached = { ranges: this.#ranges, checkpoints: this.checkpoints.all };
-    const indexes = this.#indexesAt(offset);
-    // Skip sources from before an index was added: their rows, deleted since, may not fit that index.
-    const sources = (yield* stateSources(this.parts, cached, offset, pacer)).filter(
-      (source) => source.offset >= offset || this.#indexesAt(source.offset).length >= indexes.length,
-    );
-    const batches = this.#batchReader(pacer);
-    // A merge leaves out most states on its way. A reader who returns to the same region gets a range with all of them.
-    const isNewRegion = this.#ranges.every(
-      ({ oldest, newest }) => offset < oldest - length || offset > newest + length,
-    );
-    return yield* fromFirstUsable(
-      yield* preferContinuous(this.parts, sources, offset, pacer),
-      offset,
-      (source) =>
-        isNewRegion && Math.abs(offset - source.offset) > MERGE_THRESHOLD.batches
-          ? this.#loadMerged(source, indexes, offset, Math.min(length, MERGE_THRESHOLD.batches), pacer)
-          : this.#load(source, indexes, offset),
-      (range) => this.#replay(range, offset, range.skipTo(offset, length, batches), pacer),
-    );
-  }
-
-  /** Runs the replay of a new range to an offset, and records which tables it gets wrong. */
-  *#replay(range: ReplayedRange, offset: number, replay: Steps<void>, pacer: Pacer): Steps<void> {
-    const onTheWay = yield* this.parts.projectionPast.replays.obstacles([range.oldest, offset], pacer);
-    range.obstacles = [...range.obstacles, ...onTheWay];
-    yield* replay;
-    if (range.obstacles.length > 0) yield* this.#correct(range, offset, pacer);
-    if (yield* this.#hasDiscontinuity(range.newest, range.oldest, pacer)) range.keepOnlyEnd();
-  }
-
-  /** Replaces the wrong tables at the end of a new range, where the log determines their rows. */
-  *#correct(range: ReplayedRange, offset: number, pacer: Pacer): Steps<void> {
-    const { retention } = this.parts;
-    const base = retention.pinState(Math.max(offset, retention.oldestKept), 'the rebuild of a past state');
-    try {
-      const loader = new TableLoader(this, offset, base, pacer);
-      for (const [table, obstacles] of Map.groupBy(range.obstacles, (one) => one.table)) {
-        const replayed = rowsOf(range.engine.tables.get(table)!, Infinity);
-        const rows = yield* loader.recordedRows({ table, offset, obstacles, rows: replayed });
-        if (rows === undefined) continue;
-        yield* paced(replaceRowsInSteps(range.engine, table, rows), pacer);
-        range.keepOnlyEnd();
-        range.obstacles = range.obstacles.filter((one) => one.table !== table);
-      }
-    } finally {
-      base.release();
-    }
-  }
-
-  *#hasDiscontinuity(from: number, to: number, pacer: Pacer): Steps<boolean> {
-    return (yield* this.parts.projectionPast.replays.discontinuitiesBetween([from, to], pacer)).length > 0;
-  }
-
-  #batchReader(pacer: Pacer): BatchReader {
-    const batches = this.parts.retained.reader(pacer);
-    const rows = new LoadedRows(this.parts.engine);
-    return {
-      *at(offset) {
-        const batch = yield* batches.at(offset);
-        return { ...batch, changes: rows.changes(batch.changes) };
-      },
-    };
-  }
-
-  /** A range with the state of a source, and the indexes that a view at an offset can read. */
-  *#load(source: StateSource, indexes: readonly TableIndex[], offset: number): Steps<ReplayedRange> {
-    const start = source.offset;
-    const engine = this.#emptyEngine(offset);
-    yield* source.load(engine);
-    return this.#withObstacles(new ReplayedRange(engine, indexes, start, offset), source, start);
-  }
-
-  /**
-   * Like `#load`, but merges the source with the batches towards the offset. It falls back to `#load` if that fails.
-   *
-   * @param left the number of batches that remain to be applied
-   */
-  *#loadMerged(
-    source: StateSource,
-    indexes: readonly TableIndex[],
-    offset: number,
-    left: number,
-    pacer: Pacer,
-  ): Steps<ReplayedRange> {
-    const { parts } = this;
-    const engine = this.#emptyEngine(offset);
-    const hasDiscontinuity = (from: number): Steps<boolean> => this.#hasDiscontinuity(from, offset, pacer);
-    const start = source.offset;
-    const merge = { hasBegun: false, reached: start };
-    const changesAfter: ChangesAfter = function* (from) {
-      if (yield* hasDiscontinuity(from)) return undefined;
-      merge.hasBegun = true;
-      const changes = yield* netChanges(parts, engine, [from, offset - Math.sign(offset - from) * left], pacer);
-      merge.reached = changes.offset;
-      return changes.net;
-    };
-    try {
-      yield* source.load(engine, changesAfter);
-    } catch (error) {
-      if (!merge.hasBegun || !isUnreadable(toMemoirError(error, 'a row'))) throw error;
-      return yield* this.#load(source, indexes, offset);
-    }
-    return this.#withObstacles(new ReplayedRange(engine, indexes, merge.reached, offset), source, start);
-  }
-
-  #emptyEngine(offset: number): Engine {
-    const { engine: current } = this.parts;
-    const engine = new Engine(definitionsOf(current, offset), current.filterRows);
-    engine.warn = current.warn;
-    for (const [name, { registry }] of engine.tables) delegate(registry, current.tables.get(name)!.registry, offset);
-    // An index may have become unique after this offset, so rows that share a key are allowed.
-    trackDuplicates(engine);
-    return engine;
-  }
-
-  /** @param start the offset that the source had when it was loaded */
-  #withObstacles(range: ReplayedRange, { isFromMemory }: StateSource, start: number): ReplayedRange {
-    if (isFromMemory === true) range.obstacles = this.parts.projectionPast.replays.obstaclesInMemory(start);
-    return range;
-  }
-
-  /** The indexes of all tables that a view at an offset can read. */
-  #indexesAt(offset: number): readonly TableIndex[] {
-    return [...this.parts.engine.tables.values()].flatMap(({ registry }) => readableAt(registry, offset));
+  reset(): void {
+    this.tables.clear();
   }
 }
 
-function isSame(some: readonly TableIndex[], others: readonly TableIndex[]): boolean {
-  return some.length === others.length && some.every((index, i) => index === others[i]);
+/** @throws `SchemaIncompatible` if a migration gives two rows of the state the same key */
+function stateOf(tables: readonly PastTable[], offset: number): PinnedState {
+  for (const { name, own, duplicates } of tables)
+    for (const row of duplicates[0]?.rows() ?? []) throw sharedKeyError(name, own.keyOf(row), offset);
+  const obstacles = tables.flatMap((table) => table.obstacles);
+  return {
+    offset,
+    version: Math.max(0, ...tables.map(({ engine }) => engine.version)),
+    tables: new Map(tables.map(({ name, own }) => [name, own])),
+    checkTable: (table) => checkReplayed(obstacles, table, offset),
+    release: () => undefined,
+  };
 }
 
-/** Makes a reconstructed table look up indexes through the current table, which knows which ones are readable. */
-function delegate(registry: IndexRegistry, current: IndexRegistry, offset: number): void {
-  const pairs = readableAt(current, offset).map((index, i) => [index, registry.all[i]!] as const);
-  const own = new Map(pairs);
-  const theirs = new Map(pairs.map(([a, b]) => [b, a]));
+/**
+ * Makes a past table look up indexes through the current table, which knows which ones are readable.
+ *
+ * @param readable the indexes of the store when the load began
+ */
+function delegate(registry: IndexRegistry, current: IndexRegistry, readable: readonly TableIndex[]): void {
+  if (registry.lookup !== undefined) return;
+  const ofTable = readable.filter(({ place }) => place.table === current.table);
+  const originals = new Map(ofTable.map((index) => [index.plan.name, index]));
   registry.lookup = {
-    find: (name, at) => own.get(current.find(name, at))!,
-    assertNotDropped: (index) => current.assertNotDropped(theirs.get(index)!),
+    find: (name, at) => registry.named(current.find(name, at).plan.name),
+    assertNotDropped: (index) => current.assertNotDropped(originals.get(index.plan.name)!),
   };
 }

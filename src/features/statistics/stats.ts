@@ -133,7 +133,7 @@ export interface HistoryStats {
   /** The number of checkpoints: states stored as bytes. */
   readonly checkpoints: number;
   readonly checkpointBytes: number;
-  /** The number of cached ranges of reconstructed states. Each can be as large as the tables. */
+  /** The number of whole past states that are cached. Each can be as large as the tables. */
   readonly made: number;
 }
 
@@ -151,7 +151,7 @@ export interface StatsParts extends TimerStatsParts {
   readonly retained: RetainedLog;
   readonly retention: Retention;
   readonly reconstruction: {
-    readonly ranges: readonly unknown[];
+    readonly tables: { readonly stateCount: number };
     readonly checkpoints: Pick<StateReconstruction['checkpoints'], 'all' | 'bytes'>;
   };
   readonly subscribers: Subscribers;
@@ -188,7 +188,7 @@ export function statsOf(parts: StatsParts): StoreStats {
       from: Math.max(retention.oldestInMemory, retention.oldestState),
       checkpoints: reconstruction.checkpoints.all.length,
       checkpointBytes: reconstruction.checkpoints.bytes,
-      made: reconstruction.ranges.length,
+      made: reconstruction.tables.stateCount,
     },
     pins: pinStats(parts),
     pinnedBytes: retention.pinnedBytes,

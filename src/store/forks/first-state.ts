@@ -1,7 +1,7 @@
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { tableLabel } from '../../codecs/values/state-hash.js';
 import { adoptProjections } from '../../projections/building/stored-projections.js';
-import { paced } from '../../features/past-states/state-sources.js';
+import { paced } from '../../features/past-states/loader/state-sources.js';
 import { checkUniqueKeys, type ReplacementState } from '../../features/snapshots/read-state.js';
 import { LoadedState } from '../../features/snapshots/snapshot-loader.js';
 import { verifySnapshot, type VerifiedSnapshotFile } from '../../features/snapshots/verified-snapshot.js';

@@ -171,7 +171,7 @@ export class ParentArchive implements Archive, StoredBatches {
 
   *snapshots(pacer: Pacer): Steps<readonly number[]> {
     const { archive } = this.#parent.retained;
-    if (archive === undefined || (pacer.isSync && !archive.isSync)) return [];
+    if (archive === undefined) return [];
     return (yield* archive.snapshots(pacer)).filter((offset) => offset <= this.#origin);
   }
 

@@ -3,27 +3,23 @@ import type { TablesWithUnknownFields } from '../../codecs/evolution/unknown-fie
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
 import { snapshotLayoutFor } from '../../features/encoding/encoding-feature.js';
 import type { MetadataContent } from '../../features/encoding/stored-metadata.js';
-import { isUnreadable, paced } from '../../features/past-states/state-sources.js';
+import { isUnreadable } from '../../features/past-states/loader/state-sources.js';
 import { readState } from '../../features/snapshots/read-state.js';
 import { Snapshot } from '../../features/snapshots/snapshot.js';
 import type { ReadableLog } from '../../log/byte-log.js';
 import { forgetVersion } from '../../log/system-catalog/projection-versions.js';
-import { ResultLimit } from '../../log/history/result-limit.js';
+import { isCounter } from '../../log/system-catalog/timers.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import { platform } from '../../platform/platform.js';
 import { settled, type Steps } from '../../platform/async/steps.js';
-import { loadBatch } from '../../engine/tables/apply-batch.js';
-import { diff } from '../../engine/tables/diff.js';
-import { trackDuplicates } from '../../engine/tables/duplicates-after-load.js';
 import { definitionsOf } from '../../engine/tables/engine-definitions.js';
-import { Engine } from '../../engine/tables/engine.js';
+import type { Engine } from '../../engine/tables/engine.js';
 import { PinnedView, type PinnedState } from '../../engine/views/view.js';
 import { refusalOf } from '../../projections/past/refusals.js';
+import { EntryCursor } from '../archive/entry-cursor.js';
 import { LogArchive } from '../archive/log-archive.js';
 import type { FullParts } from '../full-parts.js';
-import { canTakeBack, reachOf } from './near-past.js';
 import { metadataAt } from './past-metadata.js';
-import { copyRowsInSteps, replaceRowsInSteps, rowsOf } from '../../engine/tables/copy-rows.js';
 
 /** The rows and the metadata of a store at one offset. */
 export interface WholeState extends MetadataContent {
@@ -74,6 +70,40 @@ function* fromNearest(parts: FullParts, stored: ReadableLog, pacer: Pacer): Step
   return yield* fromStoredLog(parts, stored, pacer);
 }
 
+/** About how many batches can be reverted in the time that loading the rows of a snapshot takes. */
+function reachOf({ engine }: FullParts): number {
+  return Math.max(1024, engine.rows / 16);
+}
+
+/** True if an offset is within `reachOf` the head, and reverting the later batches gives the same state as recovery. */
+function* canTakeBack(parts: FullParts, offset: number, pacer: Pacer): Steps<boolean> {
+  const { archive, head, retainedFrom } = parts.retained;
+  if (!(archive instanceof LogArchive) || head > archive.log.head) return false;
+  const isNear = offset >= Math.max(archive.log.floor, head - reachOf(parts));
+  const hasIds = retainedFrom <= Math.max(1, offset - parts.settings.idWindow);
+  if (!isNear || !hasIds) return false;
+  // Require the current schema: under another, the tables, fields and `before` rows of a batch may differ.
+  const entries = new EntryCursor(archive, pacer);
+  for (let at = offset; at <= head; at++)
+    if (!archive.decoders.schemaOf((yield* entries.at(at)).schema).isCurrent) return false;
+  return yield* hasSequencesAt(parts, offset, pacer);
+}
+
+/** Whether the sequences can be reverted. Batches store only new values, so the old ones must be in nearby batches. */
+function* hasSequencesAt(parts: FullParts, offset: number, pacer: Pacer): Steps<boolean> {
+  const { retained } = parts;
+  const batches = retained.reader(pacer);
+  const missing = new Set<string>();
+  for (let later = offset + 1; later <= retained.head; later++)
+    for (const name of Object.keys((yield* batches.at(later)).sequences ?? {})) missing.add(name);
+  // Sequences other than counters mark upgrades, erasures and rebuilds, which do more than their batches show.
+  if (![...missing].every(isCounter)) return false;
+  const oldest = Math.max(retained.retainedFrom, offset - reachOf(parts));
+  for (let earlier = offset; missing.size > 0 && earlier >= oldest; earlier--)
+    for (const name of Object.keys((yield* batches.at(earlier)).sequences ?? {})) missing.delete(name);
+  return missing.size === 0;
+}
+
 function* fromPresent(parts: FullParts, offset: number, pacer: Pacer): Steps<WholeState> {
   const { retention, log, settings } = parts;
   // Pin the batches, since the store keeps committing and could drop them while they are read.
@@ -89,47 +119,24 @@ function* fromPresent(parts: FullParts, offset: number, pacer: Pacer): Steps<Who
 }
 
 function* rowsAt(parts: FullParts, offset: number, pacer: Pacer): Steps<Rows> {
-  const { retention, retained, reconstruction, projectionPast, engine: present } = parts;
+  const { retention, reconstruction, projectionPast } = parts;
   if (projectionPast.sourceOf(offset) === 'memory') return { pinned: retention.pinState(offset, 'fork()') };
-  const { replays } = projectionPast;
-  const isNear = retention.oldestInMemory - offset <= reachOf(parts) && replays.obstaclesInMemory(offset).length === 0;
-  if (!isNear || (yield* replays.obstacles([retention.oldestInMemory, offset], pacer)).length > 0)
-    return { pinned: yield* reconstruction.rebuild(offset, pacer) };
-  const engine = new Engine(definitionsOf(present, offset), present.filterRows);
-  trackDuplicates(engine);
-  const later = retention.pinState(retention.oldestInMemory, 'fork()');
-  try {
-    yield* paced(copyRowsInSteps(later.tables, later.version, engine), pacer);
-  } finally {
-    later.release();
-  }
-  for (const change of yield* diff(retained.reader(pacer), later.offset, offset, new ResultLimit('past state'))) {
-    loadBatch(engine, { offset, changes: [change] });
-    if (pacer.isDue()) yield pacer.pause();
-  }
-  engine.endTransaction();
-  return ownRows(engine, offset);
+  return yield* reconstruction.rebuildUnshared(offset, pacer);
 }
 
-function ownRows(engine: Engine, offset: number): Rows {
-  return { engine, pinned: { version: engine.version, tables: engine.tables, offset, release: () => undefined } };
-}
-
-/** Recovers a state as opening does, from the snapshot before it. */
+/** Recovers a state as opening does, since only recovery finds the metadata of an old state. */
 function* fromStoredLog(parts: FullParts, log: ReadableLog, pacer: Pacer): Steps<WholeState> {
   const { settings, engine } = parts;
   // Fields that only old rows have must not become part of what the store writes.
   const unknownFields = settings.unknownFields.copy();
   const state = yield* settled(readState({ engine, settings: { ...settings, unknownFields, stateHash: false } }, log));
+  const { tables, version } = state.engine;
+  const pinned = { tables, version, offset: log.head, release: () => undefined };
   const start = Math.max(0, ...(yield* settled(log.shelf.list())));
   const obstacles = yield* parts.projectionPast.replays.obstacles([start, log.head], pacer);
-  if (obstacles.length === 0) return { ...state, ...ownRows(state.engine, log.head), unknownFields };
-  // Recovery has got the rows of these tables wrong.
-  const correct = yield* parts.reconstruction.rebuild(log.head, pacer);
-  for (const name of new Set(obstacles.map(({ table }) => table)))
-    yield* paced(replaceRowsInSteps(state.engine, name, rowsOf(correct.tables.get(name)!, correct.version)), pacer);
-  const { pinned } = ownRows(state.engine, log.head);
-  return { ...state, engine: state.engine, pinned: { ...pinned, checkTable: correct.checkTable }, unknownFields };
+  if (obstacles.length === 0) return { ...state, engine: state.engine, pinned, unknownFields };
+  // Recovery has got the rows of some projections wrong, so only its metadata is used.
+  return { ...state, engine: undefined, ...(yield* rowsAt(parts, log.head, pacer)), unknownFields };
 }
 
 /** The stored log as if it ended at an offset; undefined unless a state can be recovered from that. */

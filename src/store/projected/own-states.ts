@@ -6,7 +6,9 @@ import { definitionsOf } from '../../engine/tables/engine-definitions.js';
 import { Engine } from '../../engine/tables/engine.js';
 import { hashRows } from '../../features/state-hashes/rows-hash.js';
 import { NO_FINGERPRINT } from '../../log/system-catalog/fingerprints.js';
+import { runSteps } from '../../platform/async/steps.js';
 import { platform } from '../../platform/platform.js';
+import { TimeSlice } from '../../platform/scheduling/time-slices.js';
 import { StandaloneProjection } from '../../projections/building/standalone-projection.js';
 import type { ProjectionDefinition } from '../../projections/definition/projection.js';
 import type { FullParts } from '../full-parts.js';
@@ -28,12 +30,12 @@ export async function earlierState(
 ): Promise<Omit<ProjectionState, 'parked'>> {
   const { log, engine, reconstruction, retention, settings } = parts;
   const { state } = clearedState(parts, definition);
+  const at = log.timeOf(head);
+  const fingerprint = fingerprintOf(source.retained.find(head));
   const { tables, version } =
     head >= retention.oldestInMemory
       ? { tables: engine.tables, version: retention.versions.at(head) }
-      : reconstruction.stateAt(head);
+      : await runSteps(reconstruction.rebuild(head, new TimeSlice(platform)));
   copyRows(tables, version, state.engine);
-  const at = log.timeOf(head);
-  const fingerprint = fingerprintOf(source.retained.find(head));
   return { state, head, at, fingerprint, rows: await hashRows(state.engine, settings.stateHash, platform) };
 }

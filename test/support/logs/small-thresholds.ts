@@ -1,9 +1,9 @@
 import { onTestFinished } from 'vitest';
 
-import { THRESHOLDS } from '../../../src/features/past-states/partial/thresholds.js';
+import { THRESHOLDS } from '../../../src/features/past-states/loader/thresholds.js';
 import { MERGE_THRESHOLD } from '../../../src/features/snapshots/merge/net-rows.js';
 
-/** Makes reads of a short past use snapshots, cached tables, merges and the index of the log, until the test ends. */
+/** Makes a short log use snapshots, cached tables, merges and its index like a long one, until the test ends. */
 export function useSmallThresholds(): void {
   const usual = { ...THRESHOLDS };
   Object.assign(THRESHOLDS, { cheap: 1, sample: 2, scannedMax: 1, searchedMax: 6 });

@@ -6,7 +6,7 @@ import { runSteps } from '../../../platform/async/steps.js';
 import { UntypedTableReader } from '../../../engine/views/table-reader.js';
 import { HEAD_SCOPE } from '../../../projections/building/table-replacement.js';
 import { TimeSlice } from '../../../platform/scheduling/time-slices.js';
-import { stateSources } from '../../past-states/state-sources.js';
+import { encodedStates } from '../../past-states/loader/state-sources.js';
 import { EVERYTHING, type ByteSearch } from '../texts/byte-search.js';
 import type { ErasureParts } from '../erasure-parts.js';
 import { keyId } from '../targets/erasure-plan.js';
@@ -146,7 +146,7 @@ export class History {
     offset: number,
     isNext: (batch: AnyBatch) => boolean,
   ): Promise<RowsByTable> {
-    const { reconstruction } = this.#parts;
+    const { reconstruction, retention } = this.#parts;
     const rows = new Map(tables.map((table) => [table, new Map<string, Row | undefined>()]));
     const pacer = new TimeSlice(platform);
     let last = offset;
@@ -159,9 +159,12 @@ export class History {
       if (pacer.isDue()) await pacer.pause();
     }
     // The rows that have not changed until the next conversion are only in the snapshots of that time, if any are left.
-    const sources = await runSteps(stateSources(reconstruction.parts, { ranges: [], checkpoints: [] }, offset, pacer));
-    const kept = sources.find((one) => offset <= one.offset && one.offset <= last)?.offset ?? offset;
-    return addUnchanged(rows, last === this.head ? this.state : await runSteps(reconstruction.rebuild(kept, pacer)));
+    if (last === this.head) return addUnchanged(rows, this.state);
+    const snapshots = await runSteps(encodedStates(reconstruction.parts, [], pacer));
+    const known = [retention.oldestInMemory, ...snapshots.map((one) => one.offset)];
+    const kept = known.filter((one) => offset <= one && one <= last).sort((a, b) => a - b)[0] ?? offset;
+    const { pinned } = await runSteps(reconstruction.rebuildUnshared(kept, pacer));
+    return addUnchanged(rows, pinned);
   }
 
   close(): void {

@@ -2,6 +2,8 @@ import type { Row } from '../../../codecs/definitions/index-definition.js';
 import type { Key } from '../../../codecs/keys/key.js';
 import { tupleOf, type AnyChange } from '../../../log/batch.js';
 import type { HistoryStamp } from '../../../log/history/history-stamp.js';
+import type { RetainedLog } from '../../../log/history/retained-log.js';
+import { changeIn } from '../../../engine/history/row-history.js';
 import { rowId } from '../../../log/streams/net-changes.js';
 import { continued, type Steps } from '../../../platform/async/steps.js';
 import { platform } from '../../../platform/platform.js';
@@ -11,13 +13,13 @@ import type { TableIndex } from '../../../engine/indexes/table-index.js';
 import type { TableState } from '../../../engine/tables/table-state.js';
 import type { PinnedState } from '../../../engine/views/view.js';
 import type { StateReconstruction } from '../state-reconstruction.js';
-import { isUnreadable } from '../state-sources.js';
-import { rowAt } from './past-row.js';
+import { isUnreadable } from '../loader/state-sources.js';
+import { mayShareKeys, reverted, rowsAfter } from '../loader/shared-keys.js';
 import { PastTableReader, type PastRows } from './past-table-reader.js';
-import type { PastTable } from './past-table.js';
+import type { PastTable } from '../loader/past-table.js';
 import { Suspension } from './suspension.js';
-import { TableLoader, type WantedTables } from './table-loader.js';
-import { THRESHOLDS } from './thresholds.js';
+import { TableLoader, type WantedTables } from '../loader/table-loader.js';
+import { THRESHOLDS } from '../loader/thresholds.js';
 import { checkReplayed } from '../../../projections/past/refusals.js';
 
 /** About how long one unit of the loader's costs takes, in ms. */
@@ -25,6 +27,12 @@ const MS_PER_COST = 0.005;
 
 /** The bytes that a row takes in a past table, with its index entries. */
 const ROW_BYTES = 250;
+
+/** How many batches one index search returns. The first is wrong only after a hash collision or a failed migration. */
+const CANDIDATES = 2;
+
+/** The most changes that are read to find out whether a key had several rows. */
+const CHAIN_MAX = 2 ** 10;
 
 /** The rows of a table that were looked up one by one. */
 interface LookedUp {
@@ -145,7 +153,7 @@ export class PartialState implements PastRows {
   /** Moves the loaded tables to the cache, for later readers. This object can still be used afterwards. */
   close(): void {
     const { tables: cache, parts } = this.#reconstruction;
-    for (const table of this.#tables.values()) cache.add(table, this.#stamp);
+    cache.add(this.#tables.values(), this.#stamp);
     this.#tables.clear();
     this.#lookedUp.clear();
     this.#stamp = parts.retained.stamp();
@@ -279,4 +287,42 @@ export class PartialState implements PastRows {
 function checked(past: PastTable): PastTable {
   if (past.obstacles.length > 0) checkReplayed(past.obstacles, past.name, past.offset);
   return past;
+}
+
+/**
+ * Finds a row as of an offset: the `before` of its next change, or else the row in the state `later`. Before a
+ * migration, other rows may have had the same key, so all changes up to the migration are undone.
+ *
+ * @returns undefined if the log has no index that helps, or if only the whole table can tell
+ */
+function* rowAt(
+  retained: RetainedLog,
+  { table, key, offset }: { readonly table: TableState; readonly key: Key; readonly offset: number },
+  later: PinnedState,
+  pacer: Pacer,
+): Steps<{ readonly row: Row | undefined } | undefined> {
+  const { archive } = retained;
+  if (archive === undefined) return undefined;
+  const chain: AnyChange[] = [];
+  const undoneFrom = (row: Row | undefined) => {
+    const rows = rowsAfter([row], reverted(chain));
+    return rows.length > 1 ? undefined : { row: rows[0] };
+  };
+  for (let from = offset + 1; from <= later.offset;) {
+    const limit = chain.length === 0 ? CANDIDATES : CHAIN_MAX;
+    const found = yield* archive.batchesOfRow(table.name, key, { from, to: later.offset, limit }, pacer);
+    if (found === undefined) return undefined;
+    // Check that the range is still retained: the index silently omits batches that were removed meanwhile.
+    retained.checkBatch(from, pacer);
+    const batches = retained.reader(pacer, found.reader);
+    for (const candidate of found.offsets) {
+      const change = changeIn(yield* batches.at(candidate), table, key);
+      if (change === undefined) continue;
+      if (!(yield* mayShareKeys(retained, table, candidate, pacer))) return undoneFrom(change.before);
+      if (chain.push(change) > CHAIN_MAX) return undefined;
+    }
+    if (found.offsets.length < limit) break;
+    from = found.offsets.at(-1)! + 1;
+  }
+  return undoneFrom(table.rowByKey(key, later.version));
 }

@@ -9,8 +9,8 @@ import type { ReadContext } from '../../../engine/views/read-context.js';
 import { ScanIterator, type RowIterator, type ScanPlan } from '../../../engine/views/scan-iterator.js';
 import { INSPECT } from '../../../engine/views/summary.js';
 import { Scan, scanSummary, UntypedTableReader } from '../../../engine/views/table-reader.js';
-import type { PastTable } from './past-table.js';
-import { sharedKeyError } from './shared-keys.js';
+import type { PastTable } from '../loader/past-table.js';
+import { sharedKeyError } from '../loader/shared-keys.js';
 
 /** Loads the parts of a past state that a reader asks for. Both methods throw if loading is asynchronous. */
 export interface PastRows {

@@ -11,13 +11,13 @@ import type { ResultSource } from '../../../engine/views/live/last-result.js';
 import type { OpenTracked } from '../../../engine/views/live/live-queries.js';
 import { tablesOf } from '../../../engine/views/read-set.js';
 import type { PinnedState } from '../../../engine/views/view.js';
-import { LoadedRows } from '../loaded-rows.js';
+import { LoadedRows } from '../loader/loaded-rows.js';
 import type { PastStateParts } from '../past-states-feature.js';
 import type { FurtherProjections } from '../recomputed/further-projections.js';
 import { RecomputedTables } from '../recomputed/recomputed-tables.js';
 import { PartialState } from './partial-state.js';
-import { TableBatches } from './table-batches.js';
-import { PastChanges } from './shared-keys.js';
+import { TableBatches } from '../loader/table-batches.js';
+import { PastChanges } from '../loader/shared-keys.js';
 
 /** A function of a view. */
 export type AnyQuery = (view: never) => unknown;
@@ -161,7 +161,7 @@ export class StateWalk {
     const isNeeded = (update: AnyChange): boolean => this.#state.needs(update) || this.#reads.isConflict(update);
     this.#filtered = tables.filter(isReadByKey);
     const filters = new Map(this.#filtered.map((table) => [table, isNeeded]));
-    this.#batches = new TableBatches(this.#parts.retained, tables, this.#pacer, filters);
+    this.#batches = new TableBatches(this.#parts.retained, tables, this.#pacer, { updateFilters: filters });
   }
 
   #next(last: number): Steps<AnyBatch | undefined> {

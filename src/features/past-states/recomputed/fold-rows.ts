@@ -15,7 +15,7 @@ export function runFolds({ transactions }: PastStateParts, folds: () => void): v
 export function* foldRows(parts: PastStateParts, cursor: FoldCursor, pacer: Pacer): Steps<void> {
   const { retention, retained, reconstruction, projectionPast } = parts;
   const { offset, group } = cursor;
-  const at = offset < retained.floorFor(pacer) ? 0 : (yield* retained.reader(pacer).at(offset)).at;
+  const at = offset < retained.retainedFrom ? 0 : (yield* retained.reader(pacer).at(offset)).at;
   retained.checkState(offset, pacer);
   const state =
     projectionPast.sourceOf(offset) === 'memory'

@@ -168,7 +168,7 @@ export class Refolder {
   *#canContinue({ offset, group }: FoldCursor): Steps<boolean> {
     const { retained, projectionPast } = this.#parts;
     const target = this.#target;
-    if (offset < retained.floorFor(this.#pacer) - 1) return false;
+    if (offset < retained.retainedFrom - 1) return false;
     const derived = group.inputs.filter((table) => target.plan.ownerOf(table) !== undefined);
     if (derived.length === 0) return true;
     for (const table of derived) projectionPast.tableCheck()(table, target.offset);

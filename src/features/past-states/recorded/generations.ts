@@ -4,7 +4,7 @@ import { rowId } from '../../../log/streams/net-changes.js';
 import type { Steps } from '../../../platform/async/steps.js';
 import type { Pacer } from '../../../platform/scheduling/pacer.js';
 import { TableShape } from '../../../projections/past/table-shape.js';
-import { oldestSource, type StateSourceParts } from '../state-sources.js';
+import { oldestSource, type StateSourceParts } from '../loader/state-sources.js';
 
 /** Rows by `rowId`. The value undefined means that the key has no row. */
 export type RowValues = Map<string, Row | undefined>;
@@ -32,7 +32,7 @@ export function* generationsUpTo(
   const { head } = retained;
   const batches = retained.reader(pacer);
   const generations: Generation[] = [];
-  for (let next = oldestSource(parts, offset, pacer) + 1; next <= head; next++) {
+  for (let next = oldestSource(parts, offset) + 1; next <= head; next++) {
     const { changes } = yield* batches.at(next);
     const schema = yield* projectionPast.replays.schemaAt(next, pacer);
     if (schema === undefined) return next > offset ? generations : [];

@@ -14,7 +14,7 @@ import { rowId } from '../../../log/streams/net-changes.js';
 import type { Steps } from '../../../platform/async/steps.js';
 import type { Pacer } from '../../../platform/scheduling/pacer.js';
 import { TableShape } from '../../../projections/past/table-shape.js';
-import { isUnreadable, type StateSourceParts } from '../state-sources.js';
+import { isUnreadable, type StateSourceParts } from '../loader/state-sources.js';
 import { type Generation, generationsUpTo, type RowValues } from './generations.js';
 
 /** A table that a replay has brought to an offset across obstacles. */
@@ -117,8 +117,7 @@ export class RecordedRows {
   /** Retention never removes the newest snapshot, so no release has started from a later one. */
   *#newestSnapshot(): Steps<number> {
     const { archive } = this.#parts.retained;
-    const isListed = archive !== undefined && (archive.isSync || !this.#pacer.isSync);
-    return isListed ? Math.max(0, ...(yield* archive.snapshots(this.#pacer))) : Infinity;
+    return archive === undefined ? Infinity : Math.max(0, ...(yield* archive.snapshots(this.#pacer)));
   }
 
   *#rowsAfter({ shape, before, after }: Generation, recovered: ReadonlyMap<string, Possible>): Steps<Possible> {

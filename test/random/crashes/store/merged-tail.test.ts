@@ -3,7 +3,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 
 import type { MemoirError } from '../../../../src/entries/index.js';
 import { LogTail } from '../../../../src/features/snapshots/merge/log-tail.js';
-import { NetRows, NetTable } from '../../../../src/features/snapshots/merge/net-rows.js';
+import { NetRows } from '../../../../src/features/snapshots/merge/net-rows.js';
 import type { Store } from '../../model/harness/store-types.js';
 import type { SimulatedDisk } from '../../../support/logs/simulated-disk.js';
 import { mergeAbove } from '../../../support/logs/small-thresholds.js';
@@ -41,11 +41,10 @@ function rowsIn(view: ReturnType<Store['now']>) {
   );
 }
 
-async function answersOf(life: MergedLife, store: Store, onPast: () => void) {
+async function answersOf(life: MergedLife, store: Store) {
   const { head } = store;
   const present = { head, rows: rowsIn(store.now()), hash: life.stateHash && store.stateHash() };
   const heads = ['stream-0', 'stream-1', 'state-0', 'state-1'].map((name) => store.stream(name).head);
-  onPast();
   const past = [];
   for (const share of [0.85, 0.15, 0.6, 0.62])
     past.push(await store.asOf(Math.floor(share * head)).then(rowsIn, describeError));
@@ -60,13 +59,13 @@ async function answersOf(life: MergedLife, store: Store, onPast: () => void) {
 }
 
 /** Opens a copy of a disk, and returns its answers, what it has reported, and the snapshots that it has left. */
-async function outcomeOf(life: MergedLife, original: SimulatedDisk, threshold: number, onPast = () => {}) {
+async function outcomeOf(life: MergedLife, original: SimulatedDisk, threshold: number) {
   mergeAbove(threshold);
   const disk = original.copy();
   const errors: MemoirError[] = [];
   const store = await life.open(disk, errors).catch(describeError);
   const snapshots = disk.paths.filter((path) => path.includes('snapshot-') && !path.endsWith('.tmp'));
-  const answers = typeof store === 'string' ? store : await answersOf(life, store, onPast).catch(describeError);
+  const answers = typeof store === 'string' ? store : await answersOf(life, store).catch(describeError);
   if (typeof store !== 'string') await store.close();
   life.host.kill();
   return { answers, snapshots, errors: errors.map(describeError) };
@@ -77,7 +76,6 @@ it('a merge gives what applying the batches gives', { timeout: 60_000 + 20_000 *
   const accepts = vi.spyOn(LogTail.prototype, 'accepts');
   const add = vi.spyOn(LogTail.prototype, 'add');
   const encoded = vi.spyOn(NetRows.prototype, 'addEncoded');
-  const sort = vi.spyOn(NetTable.prototype, 'sort');
   onTestFinished(() => void vi.restoreAllMocks());
   const reached = new Set<string>();
 
@@ -85,7 +83,7 @@ it('a merge gives what applying the batches gives', { timeout: 60_000 + 20_000 *
     const disk = life.withFault(fault);
     const applied = await outcomeOf(life, disk, Infinity);
     vi.clearAllMocks();
-    expect(await outcomeOf(life, disk, 2, () => void sort.mockClear()), label).toStrictEqual(applied);
+    expect(await outcomeOf(life, disk, 2), label).toStrictEqual(applied);
     const merge = load.mock.settledResults[0]?.type;
     const failure = typeof applied.answers === 'string' ? applied.answers : undefined;
     // Without a fault, a fallback would hide a mistake of the merge.
@@ -96,7 +94,6 @@ it('a merge gives what applying the batches gives', { timeout: 60_000 + 20_000 *
     if (accepts.mock.results.some(({ value }) => value === false)) reached.add('another schema ends a merge');
     if (add.mock.results.some(({ value }) => value === false)) reached.add('a rebuild ends a merge');
     if (encoded.mock.calls.length > 0) reached.add('encoded rows');
-    if (failure === undefined && sort.mock.calls.length > 0) reached.add('a merge for asOf');
     if (applied.errors.some((error) => error.startsWith('Damaged'))) reached.add(`a report of ${fault}`);
   }
 
@@ -120,7 +117,6 @@ it('a merge gives what applying the batches gives', { timeout: 60_000 + 20_000 *
       'a merge, stateHash: true',
       'a merge, stateHash: false',
       'encoded rows',
-      'a merge for asOf',
       'another schema ends a merge',
       'a rebuild ends a merge',
       'a fallback after a bad row',

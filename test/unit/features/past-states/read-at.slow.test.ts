@@ -3,8 +3,8 @@ import { describe, expect, it, vi } from 'vitest';
 
 import { readAt } from '../../../../src/entries/index.js';
 import { queryOn } from '../../../../src/entries/query.js';
-import { PastTable } from '../../../../src/features/past-states/partial/past-table.js';
-import { TableLoader } from '../../../../src/features/past-states/partial/table-loader.js';
+import { PastTable } from '../../../../src/features/past-states/loader/past-table.js';
+import { TableLoader } from '../../../../src/features/past-states/loader/table-loader.js';
 import { platform } from '../../../../src/platform/platform.js';
 import { HOUR, KINDS, openShop, START, tables, type Db } from '../../../support/stores/shop-history.js';
 import { eraseKeeping } from '../../../support/stores/erase-as-advised.js';

@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { avro } from '../../../../src/entries/avro.js';
-import { createStore, date, json, openStore, table } from '../../../../src/entries/index.js';
+import { createStore, date, json, openStore, readAt, table } from '../../../../src/entries/index.js';
 import { idle } from '../../../support/async/background-work.js';
 import { batchesRead, fill, filled, Item, numbers, refused, wanted } from '../../../support/stores/history-window.js';
 import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
@@ -16,11 +16,34 @@ describe('a state older than history.batches', () => {
     }
     const fresh = await filled({ batches: 20, checkpointEvery: 25 });
     expect(batchesRead(() => fresh.asOf(40))).toBe(10);
-    expect(batchesRead(() => fresh.asOf(41))).toBe(0);
-    for (let offset = 39; offset >= 26; offset--) expect(batchesRead(() => fresh.asOf(offset))).toBe(1);
-    for (let offset = 26; offset <= 50; offset++) expect(batchesRead(() => fresh.asOf(offset))).toBe(0);
-    expect(batchesRead(() => fresh.asOf(51))).toBeLessThanOrEqual(1);
+    for (let offset = 41; offset <= 51; offset++) expect(batchesRead(() => fresh.asOf(offset))).toBe(1);
+    store.asOf(40);
+    for (let offset = 39; offset >= 26; offset--) expect(batchesRead(() => store.asOf(offset))).toBe(1);
+    fresh.asOf(5);
+    for (const offset of [51, 5, 51, 5]) expect(batchesRead(() => fresh.asOf(offset))).toBe(0);
     expect(fresh.stats().history.made).toBeLessThanOrEqual(2);
+  });
+
+  it('keeps its rows while later reads move its tables, and while a fork of it is written', async () => {
+    const store = await filled({ batches: 5, checkpointEvery: 50 });
+    const offsets = Array.from({ length: 180 }, (_, i) => Math.abs(90 - i));
+    const views = offsets.map((offset) => store.asOf(offset));
+    expect(await readAt(store, 70, numbers)).toEqual(wanted(70));
+    using fork = await store.fork({ at: 89 });
+    fork.transact((tx) => tx.items.delete('i9'));
+    expect(views.map(numbers)).toEqual(offsets.map(wanted));
+    expect(views.map(({ items }) => items.size)).toEqual(offsets.map((offset) => Math.min(10, offset)));
+    expect(numbers(store.asOf(89))).toEqual(wanted(89));
+    store.check();
+  });
+
+  it('does not fill the cache with old row versions, even if no view is closed', async () => {
+    const store = await filled({ batches: 5, checkpointEvery: Infinity }, {}, 1000);
+    const cachedBytes = () => store.stats().memory!.otherBytes!['pastStates']!;
+    for (let offset = 0; offset < 100; offset++) store.asOf(offset);
+    const early = cachedBytes();
+    for (let offset = 100; offset < 990; offset++) store.asOf(offset);
+    expect(cachedBytes()).toBeLessThan(2 * early);
   });
 
   it('supports all methods of a view', async () => {

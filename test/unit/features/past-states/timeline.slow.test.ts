@@ -11,7 +11,7 @@ import {
   type TimelineOptions,
   type TimelinePoint,
 } from '../../../../src/entries/index.js';
-import { PastTable } from '../../../../src/features/past-states/partial/past-table.js';
+import { PastTable } from '../../../../src/features/past-states/loader/past-table.js';
 import { addIntervals, nextBoundary, parseInterval } from '../../../../src/features/past-states/timeline/intervals.js';
 import { BlockLog } from '../../../../src/storage/blocks/block-log.js';
 import { sharedLog } from '../../../../src/storage/blocks/shared-log.js';

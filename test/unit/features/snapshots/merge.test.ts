@@ -56,22 +56,6 @@ describe('a merge', () => {
     expect(store.stats().scrub).toMatchObject([{ state: 'verified' }]);
   });
 
-  it('for a past state is refused if its rows do not fit into the heap', async () => {
-    const open = await docsFolder();
-    await using store = await open();
-    mergeAbove(1);
-    const heap = useSmallHeap();
-    const added = spyOn(NetRows.prototype, 'add');
-    heap.exhaust();
-    await expect(store.asOf(30)).rejects.toThrow(
-      expect.objectContaining({ code: 'HistoryFull', reason: 'PastTooLarge' }),
-    );
-    expect(added).not.toHaveBeenCalled();
-    heap.free();
-    expect([...(await store.asOf(30)).docs.scan()]).toEqual([doc(0, 28), doc(1, 29), doc(2, 30)]);
-    expect(added).toHaveBeenCalled();
-  });
-
   it('falls back to the refusal of a snapshot whose rows violate a new unique index', async () => {
     const folder = new LedgerFolder();
     const open = (unique: boolean) => {
@@ -92,6 +76,35 @@ describe('a merge', () => {
     await expect(open(true)).rejects.toThrow('the snapshot has two rows of items with byCode 0');
     expect(load).toHaveBeenCalledOnce();
   });
+});
+
+describe('a past state after many batches', () => {
+  it('is refused if its rows do not fit into the heap', async () => {
+    const open = await docsFolder();
+    await using store = await open();
+    const heap = useSmallHeap();
+    heap.exhaust();
+    await expect(store.asOf(30)).rejects.toMatchObject({ code: 'HistoryFull', reason: 'PastTooLarge' });
+    heap.free();
+    expect([...(await store.asOf(30)).docs.scan()]).toEqual([doc(0, 28), doc(1, 29), doc(2, 30)]);
+  });
+
+  it('does not hide that an alias gives two rows the same key', async () => {
+    const log = new LedgerFolder().plan(NO_SNAPSHOTS);
+    const Row = z.object({ id: z.string(), n: z.int() });
+    const plain = table(Row, { primaryKey: 'id' });
+    const store = await openStore({ tables: { jobs: plain, tasks: plain }, log, ...SHORT_WINDOW });
+    await store.transact((tx) => tx.jobs.insert({ id: 'a', n: 1 }));
+    await store.transact((tx) => tx.tasks.insert({ id: 'a', n: 2 }));
+    await store.transact((tx) => tx.tasks.delete('a'));
+    for (let n = 0; n < 20; n++) await store.transact((tx) => tx.tasks.put({ id: 'b', n }));
+    await store.saveSnapshot();
+    await store.close();
+    const tasks = table(Row, { primaryKey: 'id', aliases: ['jobs'] });
+    await using merged = await openStore({ tables: { tasks }, log, ...SHORT_WINDOW });
+    await expect(merged.asOf(2)).rejects.toThrow('its alias jobs gives two rows the key "a"');
+    expect([...(await merged.asOf(1)).tasks.scan()]).toEqual([{ id: 'a', n: 1 }]);
+  });
 
   it.each([
     ['a row of the snapshot', 0],
@@ -111,13 +124,7 @@ describe('a merge', () => {
     await store.saveSnapshot();
     await store.close();
     const migrate = { names: { 2: ({ name }: { name: string }) => ({ name: name.toLowerCase() }) } };
-    async function pastWith(threshold: number) {
-      mergeAbove(threshold);
-      await using migrated = await openStore({ ...options, migrate });
-      return await migrated.asOf(7).then((view) => [...view.names.scan()], String);
-    }
-    const applied = await pastWith(Infinity);
-    expect(applied).toContain('keys must be unique');
-    expect(await pastWith(1)).toEqual(applied);
+    await using migrated = await openStore({ ...options, migrate });
+    await expect(migrated.asOf(7)).rejects.toThrow('keys must be unique');
   });
 });

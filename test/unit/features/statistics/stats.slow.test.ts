@@ -210,7 +210,7 @@ describe('the cost of stats', () => {
     restore.push(() => Object.defineProperty(state!, 'rows', { value: kept }));
     Object.defineProperty(state!, 'rows', { value: sampled, configurable: true });
     retention.versions.reset(engine.version, log.head);
-    const reconstruction = { ranges: [], checkpoints: { all: [], bytes: 0 } };
+    const reconstruction = { tables: { stateCount: 0 }, checkpoints: { all: [], bytes: 0 } };
     const { tables: counted } = statsOf({
       settings: { clock: () => 0 },
       rebuilds: { stats: () => [] },

@@ -1,9 +1,9 @@
-import type { Row } from '../../codecs/definitions/index-definition.js';
-import { equalRows } from '../../codecs/values/unknown-fields.js';
-import type { AnyChange } from '../../log/batch.js';
-import { ResultLimit } from '../../log/history/result-limit.js';
-import { heap, HEAP_SHARE } from '../../platform/runtime/heap.js';
-import type { Engine } from '../../engine/tables/engine.js';
+import type { Row } from '../../../codecs/definitions/index-definition.js';
+import { equalRows } from '../../../codecs/values/unknown-fields.js';
+import type { AnyChange } from '../../../log/batch.js';
+import { ResultLimit } from '../../../log/history/result-limit.js';
+import { heap, HEAP_SHARE } from '../../../platform/runtime/heap.js';
+import type { Engine } from '../../../engine/tables/engine.js';
 
 /** The memory overhead of a row in a table, in bytes. */
 const ROW_BYTES = 100;
@@ -39,7 +39,7 @@ export class LoadedRows {
   changes(changes: readonly AnyChange[]): readonly AnyChange[] {
     return changes.map((change) => {
       const before = change.before && this.row(change.table, change.before);
-      const after = change.after && this.row(change.table, change.after);
+      const after = change.after === change.before ? before : change.after && this.row(change.table, change.after);
       return before === change.before && after === change.after ? change : { ...change, before, after };
     });
   }

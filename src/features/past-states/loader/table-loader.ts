@@ -1,14 +1,16 @@
 import type { IndexDefinition, Row } from '../../../codecs/definitions/index-definition.js';
 import type { AnyChange } from '../../../log/batch.js';
-import type { SnapshotSink } from '../../../log/format/snapshot-decoder.js';
 import type { Discontinuity } from '../../../log/history/archive.js';
-import { guardRow } from '../../../codecs/values/row-guards.js';
 import { settled, type Steps } from '../../../platform/async/steps.js';
 import type { Pacer } from '../../../platform/scheduling/pacer.js';
 import { readableAt } from '../../../engine/indexes/index-registry.js';
-import { definitionsOf } from '../../../engine/tables/engine-definitions.js';
+import { copyRowsInSteps } from '../../../engine/tables/copy-rows.js';
+import type { Engine } from '../../../engine/tables/engine.js';
+import { decodedRows, type RowSource } from '../../snapshots/row-sources.js';
+import { LoadedState } from '../../snapshots/snapshot-loader.js';
+import { definitionAt, definitionsOf } from '../../../engine/tables/engine-definitions.js';
 import type { PinnedState } from '../../../engine/views/view.js';
-import { LoadedRows } from '../loaded-rows.js';
+import { LoadedRows } from './loaded-rows.js';
 import type { Checkpoints } from '../checkpoints.js';
 import { RecordedRows, type ReplayedTable } from '../recorded/recorded-rows.js';
 import {
@@ -22,13 +24,13 @@ import {
   type EncodedSource,
   type ReplayStart,
   type StateSourceParts,
-} from '../state-sources.js';
-import { PastTable } from './past-table.js';
+} from './state-sources.js';
+import { engineFor, PastTable } from './past-table.js';
 import { TableBatches } from './table-batches.js';
-import type { TableCache } from './table-cache.js';
+import { isSameList, type TableCache } from './table-cache.js';
 import { THRESHOLDS } from './thresholds.js';
 import { equalPlain } from '../../../codecs/values/equality.js';
-import { PastChanges } from './shared-keys.js';
+import { needsChains, PastChanges } from './shared-keys.js';
 
 // Costs are estimates, in units of one batch that is read and applied.
 
@@ -41,7 +43,6 @@ export type WantedTables = ReadonlyMap<string, readonly IndexDefinition[]>;
 
 /** A state of some tables from which others can be reached. */
 export interface TableSource extends ReplayStart {
-  readonly isStored?: boolean;
   /** The cost of loading the state and moving it to the wanted offset. */
   readonly cost: number;
   readonly load: () => Steps<readonly PastTable[]>;
@@ -53,7 +54,10 @@ interface Reconstruction {
   readonly tables: TableCache;
 }
 
-/** Brings tables to one past offset by the cheapest way. */
+/**
+ * Brings tables to one past offset by the cheapest way, for whole and for partial states. It chooses a source, applies
+ * the net changes from there, and corrects the tables that have crossed a discontinuity.
+ */
 export class TableLoader {
   readonly offset: number;
   /** A later state in memory. */
@@ -69,9 +73,19 @@ export class TableLoader {
   }
 
   /** Loads the tables if a state in memory is near enough to make that cheap; otherwise returns undefined. */
-  *loadIfCheap(wanted: WantedTables): Steps<readonly PastTable[] | undefined> {
-    const [source] = this.#usable(this.#inMemory(wanted, 1, 0));
-    if (source === undefined || source.cost > THRESHOLDS.cheap) return undefined;
+  loadIfCheap(wanted: WantedTables): Steps<readonly PastTable[] | undefined> {
+    const sources = [...this.#cached(wanted, 1), this.#overlays(wanted, 1), this.#start(wanted, 1, 0)];
+    return this.#loadWithin(THRESHOLDS.cheap, sources, wanted);
+  }
+
+  /** Loads the cheapest source, unless it costs too much, gives wrong rows, or cannot be read. */
+  *#loadWithin(
+    costMax: number,
+    sources: readonly TableSource[],
+    wanted: WantedTables,
+  ): Steps<readonly PastTable[] | undefined> {
+    const [source] = this.#usable(sources);
+    if (source === undefined || source.cost > costMax) return undefined;
     try {
       if ((yield* this.obstaclesFrom(source, [...wanted.keys()])).length > 0) return undefined;
       return yield* this.load([source]);
@@ -87,18 +101,54 @@ export class TableLoader {
     const names = [...wanted.keys()];
     const share = yield* this.#shareOfBatches(names);
     const encoded = yield* encodedStates(parts, checkpoints.all, this.#pacer, wantsAll);
-    const rows = names.reduce((sum, name) => sum + this.base.tables.get(name)!.rowCountAt(Infinity), 0);
+    const rows = this.#rowCount(wanted);
     const decoding = THRESHOLDS.cheap + LOADED_ROW_COST * rows + CHECKED_ROW_COST * parts.engine.rows;
-    const decoded = encoded.map((source) => ({
-      ...source,
-      cost: decoding + share * Math.abs(source.offset - this.offset),
-      load: () => this.#decode(source, wanted),
-    }));
+    const decoded = encoded.map((source) => this.#decoded(source, wanted, share, decoding));
     parts.retained.checkState(this.offset, this.#pacer);
     // If an earlier snapshot exists, add a cost per row to starting empty: inserting rows from batches is slower.
     const inserting = encoded.some(({ offset }) => offset <= this.offset) ? rows : 0;
-    const usable = this.#usable([...this.#inMemory(wanted, share, inserting), ...decoded]);
-    return yield* preferContinuous(parts, usable, this.offset, this.#pacer, names);
+    const inMemory = [
+      ...this.#cached(wanted, share),
+      this.#overlays(wanted, share),
+      this.#start(wanted, share, inserting),
+    ];
+    return yield* preferContinuous(parts, this.#usable([...inMemory, ...decoded]), this.offset, this.#pacer, names);
+  }
+
+  /**
+   * Loads all tables, with the indexes that a view at the offset can read. None of them is an overlay.
+   *
+   * @param usesCache false to get tables that no view reads
+   */
+  *loadAll(usesCache: boolean): Steps<readonly PastTable[]> {
+    const { base, offset } = this;
+    const wanted = new Map(Array.from(base.tables, ([name, table]) => [name, definitionAt(table, offset).indexes]));
+    // Every source but the cache has to write all rows, so the nearest of them is the cheapest.
+    const writing = 1 + LOADED_ROW_COST * this.#rowCount(wanted);
+    const copies = this.#copies(wanted, writing);
+    const cached = usesCache ? this.#cached(wanted, 1, copies) : [];
+    const tables =
+      (yield* this.#loadWithin(writing, cached, wanted)) ??
+      (yield* this.load(yield* this.#wholeSources(wanted, [...cached, copies], writing)));
+    for (const table of tables) {
+      const indexes = this.#readable(table.name, wanted.get(table.name)!, offset);
+      if (!isSameList(table.indexes, indexes)) yield* table.rebuild(indexes, this.#pacer);
+    }
+    return tables;
+  }
+
+  *#wholeSources(
+    wanted: WantedTables,
+    inMemory: readonly TableSource[],
+    writing: number,
+  ): Steps<readonly TableSource[]> {
+    const { parts, checkpoints } = this.#reconstruction;
+    parts.retained.usage.beforeCaching();
+    const encoded = yield* encodedStates(parts, checkpoints.all, this.#pacer);
+    parts.retained.checkState(this.offset, this.#pacer);
+    const decoded = encoded.map((source) => this.#decoded(source, wanted, 1, writing));
+    const usable = this.#usable([this.#start(wanted, 1, writing), ...inMemory, ...decoded]);
+    return yield* preferContinuous(parts, usable, this.offset, this.#pacer, [...wanted.keys()]);
   }
 
   /** What makes a replay of some tables from a state to this offset give wrong rows. */
@@ -114,7 +164,7 @@ export class TableLoader {
   }
 
   /** The correct rows for a table that was replayed across obstacles; undefined if the log does not determine them. */
-  recordedRows(replayed: ReplayedTable): Steps<readonly Row[] | undefined> {
+  #recordedRows(replayed: ReplayedTable): Steps<readonly Row[] | undefined> {
     const replay = (offset: number) =>
       new TableLoader(this.#reconstruction, offset, this.base, this.#pacer).#rowsWithoutObstacles(replayed.table);
     return new RecordedRows(this.#reconstruction.parts, replayed, replay, this.#pacer).find();
@@ -137,7 +187,7 @@ export class TableLoader {
     for (const table of tables) {
       const { name, offset, obstacles } = table;
       if (obstacles.length === 0) continue;
-      const rows = yield* this.recordedRows({ table: name, offset, obstacles, rows: table.rows(this.base) });
+      const rows = yield* this.#recordedRows({ table: name, offset, obstacles, rows: table.rows(this.base) });
       if (rows !== undefined) yield* table.correct(rows, this.#pacer);
     }
   }
@@ -179,12 +229,10 @@ export class TableLoader {
     for (const table of tables) {
       // Keep only the indexes that existed at the offset: older rows may not fit a later index.
       const indexes = this.#readable(table.name, table.indexes, offset);
-      const isHidingMuch =
-        table.base !== undefined && table.skipped > Math.max(THRESHOLDS.sample, table.size + table.weight);
-      if (isHidingMuch) yield* table.rebuild(indexes, this.#pacer, base);
+      if (table.needsCopy) yield* table.rebuild(indexes, this.#pacer, base);
       else if (indexes.length < table.indexes.length) yield* table.rebuild(indexes, this.#pacer);
     }
-    yield* this.#write(tables, changes ?? (yield* this.#diff(tables, tables[0]!.offset, offset)), 'set');
+    yield* this.#write(tables, changes ?? (yield* this.#changesFrom(tables)), 'set');
     for (const table of tables) table.offset = offset;
   }
 
@@ -196,72 +244,119 @@ export class TableLoader {
     }
   }
 
+  /** The changes that bring tables to this offset. On the way forwards, the old rows of updates are not decoded. */
+  *#changesFrom(tables: readonly PastTable[]): Steps<Iterable<AnyChange>> {
+    const from = tables[0]!.offset;
+    if (from > this.offset) return yield* this.#diff(tables, from, this.offset);
+    // Only the old rows tell apart the rows that share a key.
+    const withoutBefore = tables.filter(({ own }) => !needsChains(own)).map(({ name }) => name);
+    return (yield* this.#collect(tables, from, this.offset, withoutBefore)).unfiltered();
+  }
+
   *#diff(tables: readonly PastTable[], from: number, to: number): Steps<Iterable<AnyChange>> {
+    const net = yield* this.#collect(tables, from, to);
+    return from <= to ? net : net.inverted();
+  }
+
+  *#collect(tables: readonly PastTable[], from: number, to: number, withoutBefore?: string[]): Steps<PastChanges> {
     const names = tables.map(({ name }) => name);
     const { retained, engine } = this.#reconstruction.parts;
     const net = new PastChanges(engine);
-    yield* new TableBatches(retained, names, this.#pacer).collect(from, to, new LoadedRows(engine), net);
-    return from <= to ? net : net.inverted();
+    yield* new TableBatches(retained, names, this.#pacer, { withoutBefore }).collect(
+      from,
+      to,
+      new LoadedRows(engine),
+      net,
+    );
+    return net;
   }
 
   *#write(tables: readonly PastTable[], changes: Iterable<AnyChange>, method: 'set' | 'keep'): Steps<void> {
     const byName = new Map(tables.map((table) => [table.name, table]));
     let last: AnyChange | undefined;
-    for (const change of changes) {
-      const table = byName.get(change.table);
-      if (method === 'set') table?.apply(change, this.base);
-      // Of several changes of a key, the first has the row of the old base.
-      else if (last?.table !== change.table || !equalPlain(last.key, change.key))
-        table?.keep(table.own.toPrimaryKey(change.key), change.before, this.base);
-      last = change;
-      if (this.#pacer.isDue()) yield this.#pacer.pause();
+    try {
+      for (const change of changes) {
+        const table = byName.get(change.table);
+        if (method === 'set') table?.apply(change, this.base);
+        // Of several changes of a key, the first has the row of the old base.
+        else if (last?.table !== change.table || !equalPlain(last.key, change.key))
+          table?.keep(table.own.toPrimaryKey(change.key), change.before, this.base);
+        last = change;
+        if (this.#pacer.isDue()) yield this.#pacer.pause();
+      }
+    } finally {
+      // After a failure, the tables are discarded, but views may still read their older versions.
+      for (const table of tables) table.commit();
     }
-    for (const table of tables) table.commit();
   }
 
+  // In the sources below, `share` is the fraction of the batches that have to be read, and `extra` is a fixed cost.
+
   /**
-   * The sources that need no snapshot.
+   * The cached states that have all wanted tables at one offset, so that one pass over the log moves them together.
    *
-   * @param share the fraction of the batches that have to be read
-   * @param inserting the extra cost of starting from the empty state
+   * @param whole given to accept no overlays. It is loaded instead if another reader takes a table first.
    */
-  #inMemory(wanted: WantedTables, share: number, inserting: number): TableSource[] {
+  #cached(wanted: WantedTables, share: number, whole?: TableSource): TableSource[] {
     const { base, offset } = this;
     const { tables: cache, parts } = this.#reconstruction;
-    // Use the cache only for a single table: several tables are moved together, in one pass over the log.
-    const cached = wanted.size === 1 ? [...wanted.keys()].flatMap((name) => cache.of(name)) : [];
-    const overlays = (): readonly PastTable[] => this.#fromMemory(this.#empty(wanted, base.offset, base));
-    return [
-      ...cached
-        .filter((table) => (table.base ?? Infinity) >= parts.retained.floorFor(this.#pacer) - 1)
-        .map((table) => ({
-          offset: table.offset,
-          cost: share * (Math.abs(table.offset - offset) + Math.abs((table.base ?? base.offset) - base.offset)),
-          load: () => settled(cache.take(table) ? [table] : overlays()),
-        })),
-      {
-        offset: base.offset,
-        isFromMemory: true,
-        cost: share * (base.offset - offset),
-        load: () => settled(overlays()),
-      },
-      { offset: 0, cost: inserting + share * offset, load: () => settled(this.#empty(wanted, 0)) },
-    ];
+    const floor = whole === undefined ? parts.retained.retainedFrom - 1 : Infinity;
+    const fallback = whole ?? this.#overlays(wanted, share);
+    return cache
+      .groupsOf([...wanted.keys()])
+      .filter(([table]) => (table!.base ?? Infinity) >= floor)
+      .map((tables) => {
+        const { offset: from, base: oldBase = base.offset } = tables[0]!;
+        return {
+          offset: from,
+          cost: share * (Math.abs(from - offset) + Math.abs(oldBase - base.offset)),
+          load: () => (cache.take(tables, from) ? settled(tables) : fallback.load()),
+        };
+      });
+  }
+
+  /** The base, as overlays without rows of their own. */
+  #overlays(wanted: WantedTables, share: number): TableSource {
+    const { base } = this;
+    const load = () => settled(this.#fromMemory(tablesOf(this.#engineFor(wanted, base.offset), base.offset, base)));
+    return { offset: base.offset, isFromMemory: true, cost: share * (base.offset - this.offset), load };
+  }
+
+  /** The base, as whole tables with the same row objects. */
+  #copies(wanted: WantedTables, extra: number): TableSource {
+    const { offset } = this.base;
+    return { offset, isFromMemory: true, cost: extra + (offset - this.offset), load: () => this.#copy(wanted) };
+  }
+
+  /** The empty state before the first batch. */
+  #start(wanted: WantedTables, share: number, extra: number): TableSource {
+    const load = () => settled(tablesOf(this.#engineFor(wanted, this.offset), 0));
+    return { offset: 0, cost: extra + share * this.offset, load };
+  }
+
+  #decoded(source: EncodedSource, wanted: WantedTables, share: number, extra: number): TableSource {
+    const cost = extra + share * Math.abs(source.offset - this.offset);
+    return { ...source, cost, load: () => this.#decode(source, wanted) };
+  }
+
+  #rowCount(wanted: WantedTables): number {
+    return wanted.keys().reduce((sum, name) => sum + this.base.tables.get(name)!.rowCountAt(Infinity), 0);
   }
 
   #usable(sources: readonly TableSource[]): readonly TableSource[] {
     const { parts } = this.#reconstruction;
-    const oldest = oldestSource(parts, this.offset, this.#pacer);
+    const oldest = oldestSource(parts, this.offset);
     return sources
       .filter(({ offset }) => offset >= oldest && offset <= parts.retained.head)
       .sort((a, b) => a.cost - b.cost);
   }
 
-  #empty(wanted: WantedTables, offset: number, base?: PinnedState): readonly PastTable[] {
-    return Array.from(wanted, ([name, indexes]) => {
-      const readable = offset === 0 ? indexes : this.#readable(name, indexes, offset);
-      return new PastTable(this.base.tables.get(name)!, readable, offset, base);
-    });
+  /** Empty tables, with those of the wanted indexes that existed at an offset. Older rows may not fit the others. */
+  #engineFor(wanted: WantedTables, offset: number): Engine {
+    const { tables } = this.base;
+    return engineFor(
+      Array.from(wanted, ([name, indexes]) => [tables.get(name)!, this.#readable(name, indexes, offset)]),
+    );
   }
 
   #readable(name: string, indexes: readonly IndexDefinition[], offset: number): readonly IndexDefinition[] {
@@ -269,22 +364,24 @@ export class TableLoader {
     return indexes.filter((index) => readable.some(({ plan }) => plan === index));
   }
 
+  *#copy(wanted: WantedTables): Steps<readonly PastTable[]> {
+    const { tables, version, offset } = this.base;
+    const copy = this.#engineFor(wanted, offset);
+    yield* paced(copyRowsInSteps(tables, version, copy), this.#pacer);
+    return this.#fromMemory(tablesOf(copy, offset));
+  }
+
   *#decode(source: EncodedSource, wanted: WantedTables): Steps<readonly PastTable[]> {
     const { schema, engine, guards } = this.#reconstruction.parts;
-    const tables = this.#empty(wanted, source.offset);
-    const byName = new Map<string | undefined, PastTable>(tables.map((table) => [table.name, table]));
-    const rows = new LoadedRows(engine);
-    const sink: SnapshotSink = {
-      wants: ({ table }) => byName.has(table),
-      row(row, { table }) {
-        guardRow(row, guards);
-        byName.get(table)!.load(rows.row(table, row));
-      },
-      state: () => undefined,
-      rememberedId: () => undefined,
-    };
-    yield* paced((yield* source.read()).decode(schema(definitionsOf(engine)), sink), this.#pacer);
-    for (const table of tables) table.commit();
+    const current = schema(definitionsOf(engine));
+    const decoded = decodedRows(yield* source.read(), current, (table) => wanted.has(table));
+    const counted = new LoadedRows(engine);
+    const rows: RowSource = (put) =>
+      decoded((table, row, isMigrated) => put(table, counted.row(table, row), isMigrated));
+    const loaded = this.#engineFor(wanted, source.offset);
+    const options = { current, guards, stateHash: false, allowsDuplicates: true };
+    yield* paced(LoadedState.ofRows(rows, loaded, options), this.#pacer);
+    const tables = tablesOf(loaded, source.offset);
     return source.isFromMemory === true ? this.#fromMemory(tables) : tables;
   }
 
@@ -304,4 +401,8 @@ export class TableLoader {
     const found = yield* archive.batchesOfTables(tables, range, this.#pacer);
     return found === undefined ? 1 : (found.offsets.length + 1) / (THRESHOLDS.sample + 1);
   }
+}
+
+function tablesOf(engine: Engine, offset: number, base?: PinnedState): readonly PastTable[] {
+  return [...engine.tables.keys()].map((name) => new PastTable(engine, name, offset, base));
 }

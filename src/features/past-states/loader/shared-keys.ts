@@ -44,16 +44,31 @@ export function reverted(changes: readonly AnyChange[]): readonly AnyChange[] {
   return changes.map(invertChange).reverse();
 }
 
-export function sharedKeyError(table: string, key: ReturnType<typeof tupleOf>, offset?: number): MemoirError {
+export function sharedKeyError(
+  table: string,
+  key: ReturnType<typeof tupleOf>,
+  offset?: number,
+  aliases: readonly string[] = [],
+): MemoirError {
+  const cause = aliases.length === 0 ? '`migrate`' : `its alias ${aliases.join(', ')}`;
   const when = offset === undefined ? 'in the past' : `at offset ${offset}`;
-  const reason = `table ${table}: \`migrate\` gives two rows the key ${show(key.length === 1 ? key[0] : key)} ${when}`;
+  const reason = `table ${table}: ${cause} gives two rows the key ${show(key.length === 1 ? key[0] : key)} ${when}`;
   const fields = { table, key, reasons: [reason], ...(offset !== undefined && { offset }) };
-  return new MemoirError('SchemaIncompatible', `${reason}; read from after the duplicate was deleted`, fields);
+  return new MemoirError(
+    'SchemaIncompatible',
+    `${reason}; keys must be unique, so read from after the duplicate was deleted`,
+    fields,
+  );
 }
 
-/** Like `NetChanges`, but combines two changes of a migrated table only if the second continues the first. */
+/** True if a migration or an alias can give two rows of a table the same key, which a net change would hide. */
+export function needsChains({ definition }: TableState): boolean {
+  return definition.isMigrated === true || definition.aliases.length > 0;
+}
+
+/** Like `NetChanges`, but where `needsChains`, it combines two changes only if the second continues the first. */
 export class PastChanges implements Iterable<AnyChange> {
-  /** The changes of migrated tables by their key, oldest first. */
+  /** The changes of those tables by their key, oldest first. */
   readonly chains = new Map<string, AnyChange[]>();
   readonly #others = new NetChanges();
   readonly #engine: Engine;
@@ -65,7 +80,8 @@ export class PastChanges implements Iterable<AnyChange> {
   add(changes: readonly AnyChange[]): void {
     const others: AnyChange[] = [];
     for (const change of changes) {
-      if (this.#engine.tables.get(change.table)?.definition.isMigrated === true) this.#addToChain(change);
+      const table = this.#engine.tables.get(change.table);
+      if (table !== undefined && needsChains(table)) this.#addToChain(change);
       else others.push(change);
     }
     this.#others.add(others);
@@ -73,6 +89,12 @@ export class PastChanges implements Iterable<AnyChange> {
 
   *[Symbol.iterator](): Generator<AnyChange> {
     yield* this.#others;
+    for (const chain of this.chains.values()) yield* chain;
+  }
+
+  /** Includes the updates that seem to cancel out, as all do whose `before` was not decoded. */
+  *unfiltered(): Generator<AnyChange> {
+    yield* this.#others.byRow.values();
     for (const chain of this.chains.values()) yield* chain;
   }
 

@@ -4,7 +4,7 @@ import type { RetainedLog } from '../../../log/history/retained-log.js';
 import type { Steps } from '../../../platform/async/steps.js';
 import { binarySearch } from '../../../platform/collections/binary-search.js';
 import type { Pacer } from '../../../platform/scheduling/pacer.js';
-import type { LoadedRows } from '../loaded-rows.js';
+import type { LoadedRows } from './loaded-rows.js';
 import { THRESHOLDS } from './thresholds.js';
 import type { PastChanges } from './shared-keys.js';
 import type { BatchSelection } from '../../../log/history/batch-selection.js';
@@ -34,12 +34,12 @@ export class TableBatches {
     retained: RetainedLog,
     tables: readonly string[],
     pacer: Pacer,
-    updateFilters?: BatchSelection['updateFilters'],
+    updates: Pick<BatchSelection, 'updateFilters' | 'withoutBefore'> = {},
   ) {
     this.tables = tables;
     this.#retained = retained;
     this.#pacer = pacer;
-    this.reader = retained.reader(pacer, undefined, { tables, events: [], withoutMeta: true, updateFilters });
+    this.reader = retained.reader(pacer, undefined, { tables, events: [], withoutMeta: true, ...updates });
   }
 
   /** A fast path for `first`. Undefined unless all batches are being read, and this one is ready. */
@@ -68,7 +68,7 @@ export class TableBatches {
     for (let batch = yield* this.first(Math.min(from, to) + 1, last); batch !== undefined;) {
       const changes = batch.changes.filter(({ table }) => tables.has(table));
       net.add(rows.changes(changes));
-      batch = yield* this.first(batch.offset + 1, last);
+      batch = this.find(batch.offset + 1) ?? (yield* this.first(batch.offset + 1, last));
     }
   }
 

@@ -1,28 +1,35 @@
 import { PRIMARY } from '../../../codecs/definitions/check-index.js';
 import type { IndexDefinition, Row } from '../../../codecs/definitions/index-definition.js';
 import type { Key } from '../../../codecs/keys/key.js';
+import { equalFields } from '../../../codecs/values/equality.js';
 import { duplicateKeyError } from '../../../log/format/primary-key-migration.js';
 import { rowId } from '../../../log/streams/net-changes.js';
 import type { Steps } from '../../../platform/async/steps.js';
 import type { Pacer } from '../../../platform/scheduling/pacer.js';
 import type { TableIndex } from '../../../engine/indexes/table-index.js';
-import { rowsOf } from '../../../engine/tables/copy-rows.js';
+import { copyRowsInSteps, rowsOf } from '../../../engine/tables/copy-rows.js';
 import { trackDuplicates } from '../../../engine/tables/duplicates-after-load.js';
 import { Engine } from '../../../engine/tables/engine.js';
 import type { TableState } from '../../../engine/tables/table-state.js';
 import type { PinnedState } from '../../../engine/views/view.js';
 import { rowsAfter, sharedKeyError } from './shared-keys.js';
+import { paced } from './state-sources.js';
+import { THRESHOLDS } from './thresholds.js';
 import type { AnyChange } from '../../../log/batch.js';
 import type { Discontinuity } from '../../../log/history/archive.js';
 
 /** A move to another offset commits after this many writes, so that no commit blocks for long. */
 const WRITES_PER_COMMIT = 2 ** 12;
 
+/** A table is copied once it has this many more old row versions than rows. The copying then costs O(1) per write. */
+const SPARE_VERSIONS = 2 ** 4;
+
 /**
  * One table at one past offset, with only the indexes that are in use. It is either whole, or an *overlay*: the rows
  * that differ from those of a later state in the store's memory, its *base*.
  *
  * It belongs to one reader at a time, who moves it by writing the differences. After a failure, it is discarded.
+ * A state that the table has `shown` stays readable, as a version of `own`, wherever the table is moved later.
  */
 export class PastTable {
   readonly name: string;
@@ -31,7 +38,7 @@ export class PastTable {
   base: number | undefined;
   /** The number of rows at the offset, including those of the base. */
   size: number;
-  /** The rows that are stored here, not in the base. Nothing writes them while a view is open. */
+  /** The rows that are stored here, not in the base. */
   own: TableState;
   /** The number of base rows that scans have skipped. */
   skipped = 0;
@@ -44,17 +51,41 @@ export class PastTable {
   readonly #shared = new Map<string, readonly Row[]>();
   #duplicates: PastTable[] | undefined;
   #writes = 0;
-  /** True until the first commit. Rows are then bulk-loaded, which is cheap unless an index is read. */
-  #isLoading = true;
+  /** True until the first commit of a table that starts empty. Rows are then bulk-loaded, which is cheap. */
+  #isLoading: boolean;
+  /** True if views may read old versions of `own`, which must then not be trimmed. */
+  #isShown = false;
 
-  /** @param base the base of an overlay; undefined for a whole table, which starts empty */
-  constructor(table: TableState, indexes: readonly IndexDefinition[], offset: number, base?: PinnedState) {
-    this.name = table.name;
+  /**
+   * @param engine has the table's own rows, which are taken out of it
+   * @param base the base of an overlay; undefined for a whole table
+   */
+  constructor(engine: Engine, name: string, offset: number, base?: PinnedState) {
+    this.name = name;
     this.offset = offset;
     this.base = base?.offset;
-    this.size = base === undefined ? 0 : table.rowCountAt(base.version);
-    this.#engine = engineFor(table, indexes);
-    this.own = this.#engine.tables.get(this.name)!;
+    this.own = engine.tables.get(name)!;
+    this.size = base === undefined ? this.own.rowCountAt(Infinity) : base.tables.get(name)!.rowCountAt(base.version);
+    this.#engine = new Engine(new Map());
+    this.#engine.takeTable(engine, name);
+    this.#isLoading = engine.version === 0;
+  }
+
+  /** Has `own` as its only table. */
+  get engine(): Engine {
+    return this.#engine;
+  }
+
+  /** True if copying the rows would save the time of later scans, or the memory of old versions. */
+  get needsCopy(): boolean {
+    if (this.base !== undefined) return this.skipped > Math.max(THRESHOLDS.sample, this.size + this.weight);
+    return this.own.retainedVersions > this.size + SPARE_VERSIONS;
+  }
+
+  /** Keeps the current rows of a whole table readable at a version of `own`. It must not be an older one. */
+  show(version: number): void {
+    this.#engine.skipTo(version);
+    this.#isShown = true;
   }
 
   /** The secondary indexes. */
@@ -77,8 +108,7 @@ export class PastTable {
     if (this.#duplicates !== undefined) return this.#duplicates;
     const tables: PastTable[] = [];
     for (const rows of this.#shared.values())
-      for (const [i, row] of rows.entries())
-        (tables[i] ??= new PastTable(this.own, this.indexes, this.offset)).load(row);
+      for (const [i, row] of rows.entries()) (tables[i] ??= this.#emptyCopy(this.indexes)).#load(row);
     for (const table of tables) table.commit();
     return (this.#duplicates = tables);
   }
@@ -97,7 +127,12 @@ export class PastTable {
   apply(change: AnyChange, base: PinnedState): void {
     const key = this.own.toPrimaryKey(change.key);
     const present = this.#find(key, base);
-    const row = this.own.definition.isMigrated === true ? this.#trackShared(key, present, change) : change.after;
+    const { isMigrated = false, aliases } = this.own.definition;
+    const isInsertOver = change.before === undefined && present !== undefined;
+    // An equal row is not a conflict, because `addTable` reinserts the rows that were kept for its table.
+    if (isInsertOver && !isMigrated && aliases.length > 0 && !equalFields(present, change.after!))
+      throw sharedKeyError(this.name, key, undefined, aliases);
+    const row = isMigrated ? this.#trackShared(key, present, change) : change.after;
     this.size += Number(row !== undefined) - Number(present !== undefined);
     this.#write(key, row, base);
   }
@@ -117,7 +152,7 @@ export class PastTable {
   }
 
   /** Adds a row to a whole table that is being loaded. Call `commit` after the last one. */
-  load(row: Row): void {
+  #load(row: Row): void {
     const { own } = this;
     const key = own.keyOf(row);
     if (own.slotOf(key) >= 0) throw duplicateKeyError(this.name, own.definition.bare ? key[0] : key, undefined, []);
@@ -131,7 +166,8 @@ export class PastTable {
     this.#isLoading = false;
     if (this.#writes === 0) return;
     this.#writes = 0;
-    this.#engine.trim(this.#engine.endTransaction(), Infinity);
+    const version = this.#engine.endTransaction();
+    if (!this.#isShown) this.#engine.trim(version, Infinity);
   }
 
   /**
@@ -140,31 +176,43 @@ export class PastTable {
    * @param base given to take over the rows of the base, too, which makes the table whole
    */
   *rebuild(indexes: readonly IndexDefinition[], pacer: Pacer, base?: PinnedState): Steps<void> {
-    yield* this.#reload(this.rows(base), indexes, base !== undefined, pacer);
+    if (this.base !== undefined && base !== undefined) return yield* this.#reload(this.rows(base), indexes, pacer);
+    const engine = engineFor([[this.own, indexes]]);
+    yield* paced(copyRowsInSteps(this.#engine.tables, Infinity, engine), pacer);
+    this.#use(engine);
   }
 
   /** Replaces the rows that obstacles have made wrong. */
   *correct(rows: readonly Row[], pacer: Pacer): Steps<void> {
-    yield* this.#reload(rows, this.indexes, true, pacer);
+    yield* this.#reload(rows, this.indexes, pacer);
     this.#shared.clear();
     this.size = rows.length;
     this.obstacles = [];
   }
 
-  *#reload(rows: Iterable<Row>, indexes: readonly IndexDefinition[], isWhole: boolean, pacer: Pacer): Steps<void> {
-    const copy = new PastTable(this.own, indexes, this.offset);
+  /** Makes the table whole, with the given rows. */
+  *#reload(rows: Iterable<Row>, indexes: readonly IndexDefinition[], pacer: Pacer): Steps<void> {
+    const copy = this.#emptyCopy(indexes);
     for (const row of rows) {
-      copy.load(row);
+      copy.#load(row);
       if (pacer.isDue()) yield pacer.pause();
     }
     copy.commit();
-    this.#engine = copy.#engine;
-    this.own = copy.own;
-    this.#duplicates = undefined;
-    this.#isLoading = false;
-    if (!isWhole) return;
+    this.#use(copy.#engine);
     this.base = undefined;
     this.#absent.clear();
+  }
+
+  #emptyCopy(indexes: readonly IndexDefinition[]): PastTable {
+    return new PastTable(engineFor([[this.own, indexes]]), this.name, this.offset);
+  }
+
+  #use(engine: Engine): void {
+    this.#engine = engine;
+    this.own = engine.tables.get(this.name)!;
+    this.#duplicates = undefined;
+    this.#isLoading = false;
+    this.#isShown = false;
   }
 
   /** Adds the wanted indexes that the table lacks. */
@@ -214,8 +262,11 @@ export class PastTable {
   }
 }
 
-function engineFor({ name, definition }: TableState, indexes: readonly IndexDefinition[]): Engine {
-  const engine = new Engine(new Map([[name, { ...definition, indexes }]]));
+/** An engine with empty copies of some tables, each with the given secondary indexes. */
+export function engineFor(tables: readonly (readonly [TableState, readonly IndexDefinition[]])[]): Engine {
+  const engine = new Engine(
+    new Map(tables.map(([{ name, definition }, indexes]) => [name, { ...definition, indexes }])),
+  );
   // Allow duplicate keys: they occur between two writes, and in states from before an index became unique.
   trackDuplicates(engine);
   return engine;
