@@ -35,7 +35,7 @@ function connectTo(file: string): DatabaseSync {
 
 describe('the page', () => {
   it('compiles', () => {
-    const files = ['main.ts', join(import.meta.dirname, 'node-sqlite.d.ts')];
+    const files = ['main.ts'];
     writeFileSync(
       join(dir, 'tsconfig.json'),
       JSON.stringify({

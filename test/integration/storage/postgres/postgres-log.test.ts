@@ -218,7 +218,7 @@ it('retains the whole history by default, with checkpoints that every process le
   const other = await open('history', {}, { keep: { batches: 5 }, retain: 'all' });
   await other.store.saveSnapshot();
   expect([before > 3, await checkpoints()]).toEqual([true, before]);
-  expect([other.store.retainedFrom, other.store.retainedFrom > 1]).toEqual([1, true]);
+  expect([other.store.retainedFrom, other.store.stats().log.batches < other.store.head]).toEqual([1, true]);
   const idsAt = async (offset: number) => {
     using view = await other.store.asOf(offset);
     return [...view.notes.scan()].map(({ id }) => id);

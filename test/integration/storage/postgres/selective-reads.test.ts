@@ -34,7 +34,7 @@ it('a named subscriber that catches up leaves the event type of a newer release 
   await emit('Refunded', {}, 'other')(newer);
   await emit('Paid', {})(older);
   for (let i = 0; i < 10; i++) await put('other', { id: `${i}` })(older);
-  expect(older.retainedFrom).toBeGreaterThan(3);
+  expect(older.head - older.stats().log.batches).toBeGreaterThanOrEqual(3);
 
   const waiting = subscribe(older, { name: 'broker', from: 1, events: ['Paid'] });
   await waiting.gets('1: Paid');

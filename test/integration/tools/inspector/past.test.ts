@@ -36,7 +36,7 @@ async function serveSharedLog() {
   await writer.saveSnapshot();
   const store = await open();
   onTestFinished(() => store.close());
-  expect(store.retainedFrom).toBeGreaterThan(100);
+  expect(store.head - store.stats().log.batches).toBeGreaterThanOrEqual(100);
   const { get, find } = await serve(inspector(store, { sql: sqlOn(describeSchema({ tables })) }));
   const draw = async (asked: Readonly<Record<string, string | number>>) => {
     const points: SeriesPoint[] = [];
