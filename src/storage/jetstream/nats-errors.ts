@@ -99,8 +99,9 @@ function adviceAfterTimeout(cause: Error): string {
   if (isOverloaded(cause)) return 'the stream is overloaded; see max_buffered_msgs and max_buffered_size';
   if (cause instanceof errors.NoRespondersError)
     return 'check that JetStream is enabled, that domain or apiPrefix is right, and that most of its servers run';
-  // The library misses the error of a server that closes the connection at once. Its version decides what it reports.
-  if (cause instanceof errors.TimeoutError || cause instanceof errors.ConnectionError)
+  // If a server closes the connection at once, the library reports a timeout or the socket's error, not the reason.
+  const isClosedByServer = 'code' in cause && (cause.code === 'EPIPE' || cause.code === 'ECONNRESET');
+  if (cause instanceof errors.TimeoutError || isClosedByServer)
     return 'check the network, and max_connections of the servers';
   return 'check that most of its servers run and have space';
 }

@@ -10,14 +10,7 @@ import * as t from 'io-ts';
 import { avro } from '../../../src/entries/avro.js';
 import { batchFormat } from '../../../src/log/format/batch-schema.js';
 import { readSchema } from '../../../src/codecs/schema/store-schema.js';
-import {
-  createStore,
-  describeSchema,
-  openStore,
-  table,
-  type Store,
-  type DurableStore,
-} from '../../../src/entries/index.js';
+import { createStore, describeSchema, openStore, table, type DurableStore } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/entries/log-file.js';
 
 /** The log encodes this many batches together. */
@@ -67,7 +60,7 @@ async function measure(open: () => Promise<AnyStore>): Promise<void> {
   await fill(store, WARM_UP, BATCHES);
   const heapBytes = ((await liveBytes()) - before) / (BATCHES - WARM_UP);
   const { encoder } = batchFormat(avro, readSchema(describeSchema({ tables })));
-  const avroBytes = encoder.encode(store.batch(BATCHES / 2)).length;
+  const avroBytes = encoder.encode(await store.batch(BATCHES / 2)).length;
   console.log(JSON.stringify({ heapBytes, avroBytes }));
 }
 

@@ -227,12 +227,12 @@ describe('a log that processes share', () => {
     expect(totals.now().totals.get(0)?.cents).toBe(sumUpTo(200));
   });
 
-  it('lets `transactAsync` read whole event streams, and `undo` revert batches before the window', async () => {
+  it('lets a transaction read whole event streams, and `undo` revert batches before the window', async () => {
     const store = await filled();
     const decide = (tx: Pick<Transaction<typeof tables, typeof events>, 'emit' | 'stream'>) =>
       decideOn(tx, 'account-3', payments, undefined).state;
-    await expect(store.transact(decide)).rejects.toMatchObject({ code: 'OffsetCompacted' });
-    expect((await store.transactAsync(decide, { retry: { times: 0 } })).result).toBe(21);
+    expect((await store.transact(decide)).result).toBe(21);
+    expect((await store.transactAsync(decide, { retry: { times: 0 } })).result).toBe(22);
     const { offset } = await store.transact((tx) => tx.accounts.put({ id: 77, cents: 1 }));
     await fill(store, 300);
     expect((await store.transactAsync(decide)).result).toBe(32);
