@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import * as t from 'io-ts';
 import { openStore, table, upgrade } from 'memoir';
 import { fileLog } from 'memoir/log/file';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 
 import type { RetentionRecorder } from '../../src/log/retention/retention-record.js';
 import { testFolder } from '../../test/support/folders/temporary-folders.js';
@@ -236,4 +236,16 @@ it('reads, checks and copies a folder from which something was erased', async ()
     out: expect.stringMatching(/all intact: batches 1 to 8/) as string,
   });
   expect((await memoir('compact', copy, '--keep', '1')).code).toBe(0);
+});
+
+it('refuses maintenance on a runtime whose JSON.parse returns wrong names', async () => {
+  const dir = await tasks();
+  const { parse } = JSON;
+  const spy = vi.spyOn(JSON, 'parse').mockImplementation((text) => parse(text.replaceAll('"\\n":', '"\\\\":')));
+  onTestFinished(() => spy.mockRestore());
+  for (const args of [['verify'], ['repair'], ['compact', '--keep', '1']]) {
+    const { code, err } = await memoir(...args, dir);
+    expect(code).not.toBe(0);
+    expect(err).toContain('use Node 26.15 or later');
+  }
 });

@@ -13,6 +13,7 @@ export { isTransient } from '../storage/s3/retries.js';
 export { skippedBefore, skippedField } from '../log/history/skipped.js';
 export { catalogChanges } from '../log/system-catalog/kinds.js';
 export { show } from '../platform/errors.js';
+export { checkRuntime } from '../platform/runtime/check-runtime.js';
 export { runSteps, settled } from '../platform/async/steps.js';
 export { queryOnView } from '../query/query-on.js';
 export type { Condition } from '../query/checked-query.js';

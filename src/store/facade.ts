@@ -141,4 +141,4 @@ export { projectionOf } from '../projections/definition/projection.js';
 export type { SharedLogPlan } from '../storage/blocks/shared-log.js';
 export type { StandbyOptions } from './standby/standby-options.js';
 export { strandedWorkSearch } from './planning/activation-work.js';
-export type { AsyncEventStream, EventStream } from '../log/events/event-stream-types.js';
+export type { AsyncEventStream, EventStream, MemoryEventStream } from '../log/events/event-stream-types.js';

@@ -1,4 +1,4 @@
-import { checkStoreName } from 'memoir/internal';
+import { checkRuntime, checkStoreName } from 'memoir/internal';
 
 import { EXIT, Failure, ManyStores } from '../failure.js';
 import { printable } from '../output/terminal.js';
@@ -19,6 +19,7 @@ export interface DataOptions extends PostgresLogOptions {
 
 /** The log that the argument `data` stands for. It need not exist, but a store must. */
 export async function locate(data: string, options: DataOptions): Promise<Folder | PostgresLog> {
+  checkRuntime();
   if (options.store !== undefined) {
     const stores = await locateStores(data, options);
     const found = await stores.find(options.store, await partOf(stores, options));

@@ -1,12 +1,12 @@
 import type { Events } from '../../codecs/definitions/event-types.js';
 import { refusedStateError } from '../../engine/views/view.js';
-import type { AsyncEventStream, EventStream } from '../../log/events/event-stream-types.js';
+import type { AsyncEventStream, MemoryEventStream } from '../../log/events/event-stream-types.js';
 import { isPastAsync } from '../past-states/sliced-read.js';
 import { AsyncStream, type OpenStream } from './async-stream.js';
 import { checkStream } from './emitted-events.js';
 import { LoggedStream } from './event-stream.js';
 import type { EventParts } from './events-feature.js';
-import type { AnyStream } from './stream-state/state-stream.js';
+import { MemoryStream } from './memory-stream.js';
 import { visibleRows, type ReadRow } from './stream-state/stream-tables.js';
 import { refuseWrittenStream } from './transaction-events.js';
 
@@ -17,16 +17,16 @@ export interface StreamMethods<E extends Events, IsAsync extends boolean> {
    *
    * @throws `OptionInvalid`
    */
-  stream(name: string): IsAsync extends true ? AsyncEventStream<E> : EventStream<E>;
+  stream(name: string): IsAsync extends true ? AsyncEventStream<E> : MemoryEventStream<E>;
 }
 
 /** Implements `store.stream`. */
-export function newestStream(parts: EventParts, name: unknown): AnyStream | AsyncStream {
+export function newestStream(parts: EventParts, name: unknown): MemoryStream | AsyncStream {
   const { bodyReads } = parts;
   bodyReads.noteRead('stream');
   refuseWrittenStream(parts.transactions.open, name);
   const open = bodyReads.seesPending() ? openPendingStream(parts, name) : openStream(parts, name);
-  return isPastAsync(parts) ? new AsyncStream(parts, open) : open.stream;
+  return isPastAsync(parts) ? new AsyncStream(parts, open) : new MemoryStream(parts, open);
 }
 
 /** Opens a stream as it was when the running transaction began, with the events of the pending batches. */

@@ -1,5 +1,7 @@
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 
+export const RANGE_OPTIONS = ['from', 'to', 'reverse', 'limit'] as const;
+
 /** A checked range of positions in a stream. */
 export interface Span {
   readonly from: number;
@@ -10,7 +12,7 @@ export interface Span {
 
 /** Checks a range, and fills in defaults. @param start the default of `from` @throws `RangeInvalid` */
 export function spanOf(range: Partial<Span>, head: number, start = 1): Span {
-  checkOptions('a stream', range, ['from', 'to', 'reverse', 'limit']);
+  checkOptions('a stream', range, RANGE_OPTIONS);
   const { from = start, to = head, reverse = false, limit = Infinity } = range;
   for (const [name, given] of Object.entries({ from, to, limit })) {
     if (typeof given === 'number' && given >= 0 && (Number.isSafeInteger(given) || given === Infinity)) continue;

@@ -55,6 +55,13 @@ export interface EventStream<E extends Events = NoEvents> {
   read(range?: StreamRange): Iterable<StreamEvent<E>>;
 }
 
+/** The events of one stream as of the time of the call, on a store in memory. */
+export interface MemoryEventStream<E extends Events = NoEvents> extends EventStream<E> {
+  /** With a signal, the events are read in time slices, and the iteration rejects with `WaitAborted` once it aborts. */
+  read(range: StreamRange & { readonly signal: Abort }): AsyncIterable<StreamEvent<E>>;
+  read(range?: StreamRange): Iterable<StreamEvent<E>>;
+}
+
 /** The events of one stream as of the time of the call, on a store that may have to read a log. */
 export interface AsyncEventStream<E extends Events = NoEvents> extends Pick<EventStream<E>, 'name' | 'head'> {
   /** The oldest readable position; `head + 1` if there is none. It increases as retention removes batches. */

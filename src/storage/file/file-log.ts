@@ -2,6 +2,7 @@ import { copyGraph } from '../../codecs/values/copy-graph.js';
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';
 import { TIMER_MS_MAX } from '../../platform/platform.js';
+import { checkRuntime } from '../../platform/runtime/check-runtime.js';
 import { avro } from '../../codecs/avro/avro-codec.js';
 import { json } from '../../codecs/json/json-codec.js';
 import type { FollowedLog, LogPlan, SnapshotEvery } from '../../log/byte-log.js';
@@ -243,6 +244,8 @@ export function fileLog(options: FileLogOptions): FileLogPlan {
 
 /** @throws `OptionInvalid` */
 export function fileLogSettings(options: FileLogOptions): FileLogSettings {
+  // `verify` and `repair` open no store, and would take an intact snapshot for a damaged one.
+  checkRuntime();
   const { dir, fsync = 'always', segmentBytes = SEGMENT_BYTES, codec, keep, snapshotEvery, host } = options;
   const { isCopy, takeOver = false, blockingWrites = true } = options;
   if (typeof dir !== 'string' || dir === '') throw invalid('dir', dir, 'must be the path of a folder');

@@ -10,8 +10,8 @@ import {
   type AsyncEventStream,
   type Batch,
   type Change,
-  type EventStream,
   type FirstState,
+  type MemoryEventStream,
   type ReadableStore,
   type RowChange,
   type Step,
@@ -51,7 +51,9 @@ describe('the reads of the past', () => {
       expectTypeOf(store.history('orders', 'o1')).toEqualTypeOf<Changes>();
       expectTypeOf(store.firstWhere(() => true)).toEqualTypeOf<FirstState<S, E> | undefined>();
       expectTypeOf(store.steps()).toEqualTypeOf<Iterable<Step<S, E>>>();
-      expectTypeOf(store.stream('s')).toEqualTypeOf<EventStream<E>>();
+      expectTypeOf(store.stream('s')).toEqualTypeOf<MemoryEventStream<E>>();
+      expectTypeOf(store.stream('s').read({ from: 2 })).toEqualTypeOf<Iterable<StreamEvent<E>>>();
+      expectTypeOf(store.stream('s').read({ signal })).toEqualTypeOf<AsyncIterable<StreamEvent<E>>>();
     }
     expectTypeOf(createCoreStore({ tables }).asOf(1)).toEqualTypeOf<View<S>>();
   });

@@ -6,6 +6,7 @@ import { commandOn } from '../../../../src/entries/commands.js';
 import { createStore as createCoreStore } from '../../../../src/entries/core.js';
 import { createFsm } from '../../../../src/entries/fsm.js';
 import { createStore, json, openStore, table, valueCoder } from '../../../../src/entries/index.js';
+import { fileLog } from '../../../../src/entries/log-file.js';
 import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 
 /** After the first name of each pair, `JSON.parse` of Node before 26.15 returns it in place of the second. */
@@ -27,7 +28,7 @@ it.each([json, avro])('the codec $name keeps names with escapes, in plain data a
   }
 });
 
-it('opens no store on a runtime whose JSON.parse returns wrong names', async () => {
+it('opens no store or folder on a runtime whose JSON.parse returns wrong names', async () => {
   const tables = { notes: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
   const commands = { add: commandOn(tables)(t.string, (tx, id) => void tx.notes.insert({ id })) };
   const { parse } = JSON;
@@ -36,5 +37,6 @@ it('opens no store on a runtime whose JSON.parse returns wrong names', async () 
   expect(() => createCoreStore({ tables })).toThrow(refusal);
   expect(() => createStore({ tables })).toThrow(refusal);
   expect(() => createFsm({ tables, commands })).toThrow(refusal);
+  expect(() => fileLog({ dir: 'data' })).toThrow(refusal);
   await expect(openStore({ tables, log: new MemoryMedium().plan() })).rejects.toEqual(refusal);
 });

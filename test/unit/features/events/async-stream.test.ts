@@ -1,7 +1,14 @@
 import * as t from 'io-ts';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { event, openStore, table, type DurableStore, type StreamRange } from '../../../../src/entries/index.js';
+import {
+  createStore,
+  event,
+  openStore,
+  table,
+  type DurableStore,
+  type StreamRange,
+} from '../../../../src/entries/index.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
 import { withCode } from '../../../support/assertions/thrown-errors.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
@@ -109,4 +116,16 @@ describe.each(LOGS)('a stream of 200 events on %s', (_, openLog) => {
     const stream = (await open(1)).stream('notes');
     expect(() => stream.read({ limit: -1 })).toThrow(withCode('RangeInvalid'));
   });
+});
+
+it('reads a stream of a store in memory asynchronously only with a signal', async () => {
+  const store = createStore({ tables, events });
+  await append(store as never, 20);
+  const stream = store.stream('notes');
+  const controller = new AbortController();
+  const { signal } = controller;
+  expect([...stream.read({ from: 199 })].map(({ position }) => position)).toEqual([199, 200]);
+  expect(await Array.fromAsync(stream.read({ from: 199, signal }), ({ position }) => position)).toEqual([199, 200]);
+  const aborted = Array.fromAsync(stream.read({ signal }), () => controller.abort());
+  await expect(aborted).rejects.toThrow(withCode('WaitAborted'));
 });
