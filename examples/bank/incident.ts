@@ -26,7 +26,7 @@ export async function runIncident(say: (line: string) => void): Promise<void> {
   say(`alarm: ${summary(bank.now())}`);
 
   // 1. Find the moment.
-  const bad = (await bank.firstWhere(hasWrongFee))!;
+  const bad = bank.firstWhere(hasWrongFee)!;
   const { user } = recordedCommand(bank.batch(bad.offset))!;
   say(`the first wrong fee is in batch ${bad.offset}, a command of ${user.id}`);
 

@@ -52,8 +52,8 @@ type Iteration<IsAsync extends boolean, A> = IsAsync extends true ? AsyncIterabl
  * and a background projection. So `await` and `for await` work on both kinds.
  *
  * An asynchronous read works in time slices, and rejects with the errors that are listed as thrown; `steps` may
- * also throw them when you call it. If you pass a
- * `signal`, a store in memory reads asynchronously too, so that a long search does not block the event loop.
+ * also throw them when you call it. If you pass a `signal`, a store in memory reads asynchronously too, so that a long
+ * search does not block the event loop. `batch` and `batchOf` read one batch, and take no signal.
  *
  * @typeParam IsAsync true for a store that may have to read a log; `boolean` for a store of either kind
  */

@@ -27,7 +27,7 @@ export async function openStore(given) {
   const ofReader = Object.fromEntries(Object.entries(options).filter(([name]) => OPTIONS_OF_READERS.includes(name)));
   for (const name of READS)
     store[name] = async (...args) => {
-      await store.saveSnapshot?.();
+      if ('saveSnapshot' in store) await store.saveSnapshot();
       await using restarted = await memoir.openStore({ ...ofReader, readOnly: true });
       return await restarted[name](...args);
     };

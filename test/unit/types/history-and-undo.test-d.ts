@@ -41,7 +41,7 @@ describe('the types of steps and searches', () => {
       }
       expectTypeOf(store.firstWhere((db) => db.orders.has('o1'))?.offset).toEqualTypeOf<number | undefined>();
       // @ts-expect-error the start is an offset, a date or a position
-      store.firstWhere((db) => db.orders.has('o1'), { from: 'log' });
+      void store.firstWhere((db) => db.orders.has('o1'), { from: 'log' });
     });
   });
 

@@ -69,7 +69,7 @@ export const bodyReads = feature({
             const { read } = seen as ReturnType<typeof readThrough>;
             const own = readStale(tx, () => scan(tx, table));
             // The store still shows rows that this batch expires, which is no write of the body.
-            const isDue = (name: string) => scan(writer.now(), name).some(({ until }) => Number(until) <= world.time);
+            const isDue = (name: string) => scan(writer.now(), name).some(({ until }) => Number(until) <= tx.at);
             if (readStale(tx, () => [...model.expiring].some(isDue))) return results;
             if (!isRefused(() => writer.now()[table]!.size)) expectMatch('an allowed read of a body', read, own);
             return results;

@@ -50,6 +50,7 @@ export interface Committed {
 export type Db = Readonly<Record<string, Reader>>;
 
 export interface Tools {
+  readonly at: number;
   emit(type: string, data: Row, options: { readonly stream?: string }): unknown;
   nextId(name: string): number;
   stream(name: string): {

@@ -86,7 +86,7 @@ const WITH_LOG = Object.entries<(keep: Keep) => Promise<Reader>>({
   async 'a tenant'(keep) {
     const tenants = closedAtEnd(await openStores({ ...stored(keep), logs: fileLogs({ dir: testFolder() }) }));
     await tenants.create('acme');
-    return tenants.use('acme', filled);
+    return tenants.use('acme', (store) => filled(store));
   },
   async 'a node'(keep) {
     const node = await testCluster({ hasFolders: true }).open('n1', { ...stored(keep), ...machine });
@@ -156,7 +156,7 @@ describe.each(IN_MEMORY)('%s', (_, open) => {
     const results = read(signal);
     expect(results.every(isPromise)).toBe(true);
     expect(iterationOf(store.steps({ signal }))).toEqual({ sync: false, async: true });
-    expect(await Promise.all(results)).toMatchObject([{ offset: 1 }, {}, { length: 6 }, { offset: 1 }, CENTS]);
+    expect(await Array.fromAsync(results)).toMatchObject([{ offset: 1 }, {}, { length: 6 }, { offset: 1 }, CENTS]);
     await Promise.all(read(AbortSignal.abort()).map((one) => expect(one).rejects.toThrow(withCode('WaitAborted'))));
   });
 
@@ -237,7 +237,7 @@ it('a background projection returns promises, even if it follows a store in memo
   ];
   expect(results.every(isPromise)).toBe(true);
   const first = { offset: 1 };
-  expect(await Promise.all(results)).toMatchObject([first, first, undefined, { length: 1 }, { length: 6 }, first]);
+  expect(await Array.fromAsync(results)).toMatchObject([first, first, undefined, { length: 1 }, { length: 6 }, first]);
   expect(await Array.fromAsync(store.steps(), ({ view }) => view.copies.get(1)?.cents)).toEqual(CENTS);
   expect(iterationOf(store.steps())).toEqual({ sync: false, async: true });
   expect(deliveredAtOnce(store, 1)).toEqual([]);

@@ -50,7 +50,7 @@ it('a stream of events skips the rows of batches that are encoded in memory', as
   await fill(5200)(store);
   using readChange = vi.spyOn(BatchDecoder.prototype, 'readChange');
   const isEncoded = (): boolean => {
-    store.batch(2);
+    void store.batch(2);
     return readChange.mock.calls.length > 0;
   };
   await expect.poll(isEncoded).toBe(true);

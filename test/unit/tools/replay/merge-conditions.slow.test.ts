@@ -20,7 +20,7 @@ type Fork = Awaited<ReturnType<Store['fork']>>;
 
 /** The warnings that refuse a merge. The dry run must have the same. */
 async function refusals(store: Store, fork: Fork, options: object = {}) {
-  const { violations } = await store.merge(fork as never, { ...options, dryRun: true });
+  const { violations } = await store.merge(fork, { ...options, dryRun: true });
   const error = await store.merge(fork as never, options).catch((thrown: MemoirError) => thrown);
   const { warnings = [] } = error as MemoirError;
   expect(new Set(violations.flatMap((one) => one.warnings))).toEqual(new Set(warnings));
