@@ -1,11 +1,12 @@
 import { checkOptions, MemoirError, show } from '../platform/errors.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
 import { tupleOf, type AnyBatch, type AnyChange } from '../log/batch.js';
-import type { ReadOnlyLog } from '../log/log.js';
+import type { RetainedLog } from '../log/history/retained-log.js';
 import { compactedError, inFutureError, offsetOf, type Position } from '../log/position.js';
 import type { View } from '../engine/views/view-types.js';
 import type { ConflictCheck } from '../engine/views/live/conflict-check.js';
 import { tablesOf } from '../engine/views/read-set.js';
+import type { BatchLoader } from './batch-loader.js';
 import type { ChangedKeys } from './changed-keys.js';
 import type { Committer } from './commit/committer.js';
 import type { TransactionHooks } from './transaction-hooks.js';
@@ -25,7 +26,8 @@ export interface StreamExpectation {
  *
  * A row that was changed and changed back counts as changed. The query must be synchronous. The check takes longer the
  * more batches follow `since`, and throws `OffsetCompacted` if the store has dropped some of them. On a shared log,
- * they must be in memory.
+ * the transaction waits while those that have left the memory are read. A state machine, and a `transact` that returns
+ * no promise, such as that of a fork, cannot wait for that, and throw `OffsetCompacted`.
  */
 export interface QueryExpectation<S extends Tables = Tables> {
   query(view: View<S>): unknown;
@@ -40,7 +42,7 @@ export type Expectation<S extends Tables = Tables> = number | Position | StreamE
 export type TrackReads = (query: (view: never) => unknown) => ConflictCheck;
 
 export interface ExpectationParts {
-  readonly log: ReadOnlyLog;
+  readonly log: RetainedLog;
   readonly committer: Committer;
   readonly hooks: Pick<TransactionHooks<never>, 'checkExpectation' | 'checkReads'>;
   readonly trackReads: TrackReads;
@@ -48,9 +50,9 @@ export interface ExpectationParts {
 }
 
 /** @throws `Conflict` if an expectation does not hold; `OffsetCompacted` and others if it cannot be checked */
-export function checkExpectations(expected: unknown, parts: ExpectationParts): void {
-  if (Array.isArray(expected)) for (const one of expected) checkOne(one, parts);
-  else checkOne(expected, parts);
+export function checkExpectations(expected: unknown, parts: ExpectationParts, loader: BatchLoader | undefined): void {
+  if (Array.isArray(expected)) for (const one of expected) checkOne(one, parts, loader);
+  else checkOne(expected, parts, loader);
 }
 
 /** Makes a test of whether expectations may depend on some tables. That of a head depends on all. */
@@ -69,11 +71,11 @@ export function mayDependOn(expected: unknown, { trackReads }: ExpectationParts)
   };
 }
 
-function checkOne(expected: unknown, parts: ExpectationParts): void {
+function checkOne(expected: unknown, parts: ExpectationParts, loader: BatchLoader | undefined): void {
   const given = (typeof expected === 'object' && expected !== null ? expected : {}) as Readonly<
     Record<string, unknown>
   >;
-  if ('query' in given) checkQuery(given, parts);
+  if ('query' in given) checkQuery(given, parts, loader);
   else if (parts.hooks.checkExpectation?.(given) !== true) checkHead(expected as number | Position, parts);
 }
 
@@ -90,7 +92,7 @@ function checkHead(expected: number | Position, { log, committer }: ExpectationP
   );
 }
 
-function checkQuery(given: object, parts: ExpectationParts): void {
+function checkQuery(given: object, parts: ExpectationParts, loader: BatchLoader | undefined): void {
   const { log, committer, trackReads, changedKeys } = parts;
   checkOptions('expect', given, ['query', 'since']);
   const { query, since } = given as { readonly query: unknown; readonly since: number | Position };
@@ -98,20 +100,24 @@ function checkQuery(given: object, parts: ExpectationParts): void {
     throw new MemoirError('OptionInvalid', `query must be a function of a view, got ${show(query)}`);
   const offset = offsetOf(log, since);
   if (offset > committer.head) throw inFutureError({ floor: log.floor, head: committer.head }, offset);
-  if (offset < log.floor - 1) throw compactedError(log, offset + 1);
+  const floor = loader === undefined ? log.floor : log.retainedFrom;
+  if (offset < floor - 1) throw compactedError(log, offset + 1, floor);
   if (offset === committer.head) return;
   const reads = trackReads(query as (view: never) => unknown);
-  let checked = changedKeys.skip(offset, reads.reads);
+  // The batches in memory come first, since a conflict with one of them makes a load needless.
+  const lastOld = Math.max(offset, log.floor - 1);
+  let checked = changedKeys.skip(lastOld, reads.reads);
   while (checked < committer.head) {
     const batch = committer.find(checked + 1) ?? log.at(checked + 1);
     const change = reads.firstConflict(batch);
     if (change !== undefined) throw queryConflict(change, batch, offset);
     checked = changedKeys.skip(checked + 1, reads.reads);
   }
-  parts.hooks.checkReads?.(reads.reads, offset);
+  parts.hooks.checkReads?.(reads.reads, offset, lastOld);
+  if (lastOld > offset) loader!.checkUpTo(lastOld, { expectation: given, since: offset, reads });
 }
 
-function queryConflict({ table, key, kind }: AnyChange, { offset }: AnyBatch, since: number): MemoirError {
+export function queryConflict({ table, key, kind }: AnyChange, { offset }: AnyBatch, since: number): MemoirError {
   return new MemoirError(
     'Conflict',
     `the expected query reads ${table} ${show(key)}, which batch ${offset} changed (${kind}) after offset ${since}: ` +

@@ -26,8 +26,11 @@ export class TransactionHooks<Tx> {
   readonly beforeTransaction: ((body: unknown, expects: Expects | undefined) => number | undefined) | undefined;
   /** Checks a further kind of `expect`. Returns false if the object is not of that kind. */
   readonly checkExpectation: ((expected: object) => boolean) | undefined;
-  /** Throws if data read by an `expect` query has changed after `since` without appearing in any batch's changes. */
-  readonly checkReads: ((reads: readonly Read[], since: number) => void) | undefined;
+  /**
+   * Throws if data read by an `expect` query has changed after `since` without appearing in any batch's changes. It
+   * checks only the batches that follow `after`.
+   */
+  readonly checkReads: ((reads: readonly Read[], since: number, after: number) => void) | undefined;
   /** May write rows before the body does: see `OpenTransaction.housekeeping`. */
   readonly beforeBody: ((tx: Tx, body: unknown) => void) | undefined;
   readonly rows: RowHooks | undefined;

@@ -147,6 +147,9 @@ export interface Unchanged<A> {
 
 /**
  * The result of `transact` if its id was used before: the first batch. There is no `result`, as the body did not run.
+ *
+ * If the log no longer has the batch, its changes, events and `meta` are missing. So they are if a `transact` that
+ * returns no promise would have to wait for the log.
  */
 export type Repeated<S extends Tables, E extends Events = NoEvents> = Batch<S, E> & {
   readonly repeated: true;

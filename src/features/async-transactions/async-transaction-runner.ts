@@ -11,6 +11,8 @@ import type { StoreWriter } from '../../core/store-writer.js';
 import type { HeadConfirmation } from '../../txn/commit/log-sharing.js';
 import { NO_OPTIONS, type AnyTransactOptions, type BatchLabels } from '../../txn/transaction-runner.js';
 import type { OpenTransaction, PublicTransaction } from '../../txn/transaction.js';
+import { Loading } from '../past-states/loading.js';
+import { oldBatchesOf, type OldBatches } from '../past-states/old-batches.js';
 import type { PastStateParts } from '../past-states/past-states-feature.js';
 import { SlicedRead } from '../past-states/sliced-read.js';
 import { AsyncFacade } from './async-facade.js';
@@ -35,6 +37,8 @@ interface Call {
   /** The erasures since the call began. The call's `meta` must not reintroduce the erased values. */
   readonly erased: ErasuresSince;
   readonly scanned: Map<string, ScannedStream>;
+  /** Undefined unless `id` or `expect` may refer to batches that only a shared log has. */
+  readonly oldBatches: OldBatches | undefined;
   /** Undefined unless the log has many writers. */
   readonly confirmation: HeadConfirmation | undefined;
 }
@@ -81,8 +85,18 @@ export class AsyncTransactionRunner {
       taken: 0,
       erased,
       scanned: new Map(),
+      oldBatches: oldBatchesOf(this.#parts, options.commit, options.signal),
       confirmation: this.#writer.beginCall?.(),
     };
+    try {
+      return await this.#retryConflicts(call);
+    } finally {
+      call.oldBatches?.release();
+    }
+  }
+
+  async #retryConflicts(call: Call): Promise<unknown> {
+    const { options } = call;
     const { times, firstMs } = options.retry;
     for (let runs = 1; ; runs++) {
       const outcome = await this.#attemptWithOldEvents(call);
@@ -119,20 +133,22 @@ export class AsyncTransactionRunner {
     // Validate `at` first, so that an invalid time does not expire any rows.
     if (commit.at !== undefined) transactions.prepare({ ...commit, expect: undefined });
     this.#deleteExpired(call);
-    let labels: BatchLabels & { readonly isRepeated: boolean };
+    let labels: (BatchLabels & { readonly isRepeated: boolean }) | Loading;
     try {
-      labels = transactions.prepare(commitOptions(call));
+      labels = withOldBatches(call, () => transactions.prepare(commitOptions(call)));
     } catch (error) {
       if (commit.expect === undefined || confirmation === undefined || confirmation.isDone) throw error;
       await confirmation.request();
       if (confirmation.failure !== undefined) throw error;
       return this.#attempt(call);
     }
-    return labels.isRepeated ? this.#repeated(labels) : this.#runBody(call, labels);
+    if (labels instanceof Loading) return labels.ended.then(() => this.#attempt(call));
+    return labels.isRepeated ? this.#repeated(call, labels) : this.#runBody(call, labels);
   }
 
-  #repeated({ id }: BatchLabels): Outcome {
-    return { committed: this.#writer.transactOnce(() => undefined, { id }) };
+  /** Call it right after `prepare`, which has loaded the batch if that was needed. */
+  #repeated(call: Call, { id }: BatchLabels): Outcome {
+    return { committed: withOldBatches(call, () => this.#writer.transactOnce(() => undefined, { id })) };
   }
 
   async #runBody(call: Call, labels: BatchLabels): Promise<Outcome> {
@@ -189,7 +205,12 @@ export class AsyncTransactionRunner {
     };
     const last = commitOptions(call, labels);
     const { head } = committer;
-    const committed = expirer.pauseDuring(() => this.#writer.transactOnce(repeat, last));
+    const committed = expirer.pauseDuring(() => withOldBatches(call, () => this.#writer.transactOnce(repeat, last)));
+    if (committed instanceof Loading) {
+      // Batches that `expect` needs have left the memory while the body ran.
+      await tx.run(() => committed.ended);
+      return this.#commit(call, tx, labels, result);
+    }
     const { confirmation } = call;
     if (confirmation?.isDone !== false || committer.head > head || !dependsOnState(call, tx)) return { committed };
 
@@ -217,8 +238,9 @@ export class AsyncTransactionRunner {
     await call.confirmation!.request();
     if (tx.conflict !== undefined) return { conflict: tx.conflict };
     if (tx.failure !== undefined || this.#receivedBatches() === received) return undefined;
-    const labels = this.#parts.transactions.prepare(call.options.commit);
-    if (labels.isRepeated) return this.#repeated(labels);
+    const labels = withOldBatches(call, () => this.#parts.transactions.prepare(call.options.commit));
+    if (labels instanceof Loading) return labels.ended.then(() => this.#replaceStaleError(call, tx, received));
+    if (labels.isRepeated) return this.#repeated(call, labels);
     const conflict = this.#finishCheck(tx, tx.check());
     return conflict && { conflict };
   }
@@ -248,6 +270,11 @@ export class AsyncTransactionRunner {
     call.taken++;
     return id;
   }
+}
+
+/** Calls `work`, which checks the options of the call once. */
+function withOldBatches<A>({ oldBatches }: Call, work: () => A): A | Loading {
+  return oldBatches === undefined ? work() : oldBatches.attempt(work);
 }
 
 /** @param labels the result of `prepare`, if it has been called */

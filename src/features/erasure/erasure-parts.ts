@@ -1,8 +1,7 @@
 import type { Erasures } from '../../log/erasure/erasures.js';
-import { MemoirError } from '../../platform/errors.js';
 import { tablesOf } from '../../engine/views/read-set.js';
 import type { StoreParts } from '../../core/store-parts.js';
-import { erasureConflict } from '../../txn/metadata/erases.js';
+import { erasedQueryConflict, erasureConflict } from '../../txn/metadata/erases.js';
 import type { EventParts } from '../events/events-feature.js';
 import type { ExpiryParts } from '../expiry/expiry-feature.js';
 import type { ProjectionParts } from '../../projections/projections-feature.js';
@@ -37,11 +36,8 @@ export function erasureSettings(options: Partial<Record<keyof ErasureSettings, u
 /** Makes a query in `expect` conflict with later erasures of its tables, since their batches omit the erased rows. */
 export function addErasure({ transactions, pending, committer, retained }: StoreParts): void {
   const source = { metadata: pending, committer, log: retained };
-  transactions.hooks.set('checkReads', 'erasure', (reads, since) => {
-    const erased = erasureConflict(source, since, () => tablesOf(reads));
-    if (erased === undefined) return;
-    const { table, offset } = erased;
-    const message = `the expected query reads ${table}, from which batch ${offset} erased values after offset ${since}`;
-    throw new MemoirError('Conflict', `${message}: read again and retry`, { table, offset, requested: since });
+  transactions.hooks.set('checkReads', 'erasure', (reads, since, after) => {
+    const erased = erasureConflict(source, after, () => tablesOf(reads));
+    if (erased !== undefined) throw erasedQueryConflict(erased, since);
   });
 }

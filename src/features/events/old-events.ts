@@ -15,18 +15,11 @@ import { messageOf } from '../../platform/error-message.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import { PublicTransaction, type OpenTransaction, type StreamLoader } from '../../txn/transaction.js';
+import { Loading, missError, type Loader } from '../past-states/loading.js';
 import { SlicedRead } from '../past-states/sliced-read.js';
 import type { EventSettings } from './events-feature.js';
 
 type LoaderParts = StoreParts & { readonly settings: Pick<EventSettings, 'events'> };
-
-/** The errors that have aborted a transaction which then runs again. */
-const misses = new WeakSet<object>();
-
-/** True if an error is no outcome, because its transaction runs again once its events are loaded. */
-export function isMissOfEvents(error: unknown): boolean {
-  return misses.has(error as object);
-}
 
 /** False if transactions can read all events that the store retains. */
 export function canMissEvents({ settings, retained }: LoaderParts): boolean {
@@ -58,14 +51,8 @@ async function untilLoaded<A>(events: OldEvents, work: () => A): Promise<Awaited
   }
 }
 
-/** The result of an attempt that was rolled back, and whose events are being loaded. */
-export class Loading {
-  /** @param ended resolves when the next attempt can begin, even if the load has failed */
-  constructor(readonly ended: Promise<void>) {}
-}
-
 /** The old events that were loaded from the log for the attempts of one transaction. */
-export class OldEvents implements StreamLoader {
+export class OldEvents implements StreamLoader, Loader {
   #bytes = 0;
   readonly #parts: LoaderParts;
   /** Undefined until the first load, which most transactions do not need. */
@@ -139,7 +126,7 @@ export class OldEvents implements StreamLoader {
       tx.assertOpen();
       noteMissing();
       tx.lacksEvents = true;
-      throw tx.abortWith(this.#failure ?? missError(stream));
+      throw tx.abortWith(this.#failure ?? missError(`the old events of the stream ${show(stream)}`, { stream }));
     };
     return { found: this.#streams?.get(stream), onMissing };
   }
@@ -175,13 +162,6 @@ export class OldEvents implements StreamLoader {
   #dropIfOutdated(): void {
     if (this.#stamp?.isValid === false) this.release();
   }
-}
-
-function missError(stream: string): MemoirError {
-  const message = `the transaction runs again once the old events of the stream ${show(stream)} are loaded`;
-  const error = new MemoirError('Aborted', message, { stream });
-  misses.add(error);
-  return error;
 }
 
 function loadError(stream: string, cause: unknown): MemoirError {

@@ -14,10 +14,10 @@ import { rebuildOrDefer } from '../rebuilds/rebuild-or-defer.js';
 import type { RestoreOptions } from '../types/options.js';
 import { missingUpgrades } from '../../features/upgrades/pending-upgrades.js';
 import { runUpgrades } from '../../features/upgrades/run-upgrades.js';
-import { oldEventsOf } from '../../features/events/old-events.js';
 import { CallOrder } from '../writers/call-order.js';
 import type { DurableWriter, StaleReadCheck } from '../writers/durable-writer.js';
 import type { FullWriter } from '../writers/full-writer.js';
+import { loaderOf } from '../writers/loader-of.js';
 import { LOSSES_MIN, type AppendTurns } from './append-turns.js';
 import { BlockReceiver, type BlockReceiverParts } from './block-receiver.js';
 import { HeadConfirmer } from './head-confirmer.js';
@@ -33,7 +33,7 @@ export interface SharedWriterParts extends BlockReceiverParts {
 /**
  * Commits to a log that other processes write to, too. Transactions that were not in the log yet when another process
  * appended are reverted, and run again on the new state. Those without a batch run again if they have read old rows.
- * One that misses old events runs again when they are loaded, and later calls wait for it.
+ * One that misses old events or batches runs again when they are loaded, and later calls wait for it.
  */
 export class SharedWriter implements FullWriter {
   readonly isAsync = true;
@@ -194,7 +194,7 @@ export class SharedWriter implements FullWriter {
       const confirmation = this.beginCall();
       // Check for nesting here: with many writers, the body runs only after an enclosing transaction has ended.
       if (confirmation !== undefined) parts.transactions.checkNotNested();
-      const value = await this.#repeat(() => this.#attempt(body, options, confirmation));
+      const value = await this.#repeat(() => this.#attempt(body, options, confirmation), false, options);
       parts.writes.durations.record(platform.elapsed() - start);
       return value;
     } catch (error) {
@@ -321,12 +321,13 @@ export class SharedWriter implements FullWriter {
   }
 
   /** Runs a transaction, and retries after each conflict. @throws `LogRefused` if another process is the sole writer */
-  #repeat<A>(attempt: () => Promise<A>, isExclusive = false): Promise<A> {
+  #repeat<A>(attempt: () => Promise<A>, isExclusive = false, options?: AnyTransactOptions): Promise<A> {
     const { election } = this.#parts;
-    const call = this.#retryConflicts(() => {
+    const attemptAsWriter = (): Promise<A> => {
       election.checkWriter();
       return attempt();
-    }, isExclusive);
+    };
+    const call = this.#retryConflicts(attemptAsWriter, isExclusive, options);
     this.#calls.add(call);
     const end = (): void => void this.#calls.delete(call);
     call.then(end, end);
@@ -352,13 +353,13 @@ export class SharedWriter implements FullWriter {
     return call;
   }
 
-  /** Repeats an attempt after each conflict, and after each load of old events that it has missed. */
-  async #retryConflicts<A>(attempt: () => Promise<A>, isExclusive = false): Promise<A> {
+  /** Repeats an attempt after each conflict, and after each load of old data that it has missed. */
+  async #retryConflicts<A>(attempt: () => Promise<A>, isExclusive = false, options?: AnyTransactOptions): Promise<A> {
     const { turns, log, parts } = this.#parts;
     const { order } = this;
     const place = order.nextPlace();
     // An exclusive call waits for no other call, because they all wait for it.
-    const events = isExclusive ? undefined : oldEventsOf(parts);
+    const loader = isExclusive ? undefined : loaderOf(parts, options);
     let { epoch } = log;
     let conflicts = 0;
     let isLoading = false;
@@ -380,7 +381,7 @@ export class SharedWriter implements FullWriter {
         ({ epoch } = log);
         this.#receiver.checkReceiving();
         try {
-          const result = order.attempt(events, attempt);
+          const result = order.attempt(loader, attempt);
           isLoading = result === undefined;
           if (result !== undefined) return await result;
         } catch (error) {
@@ -390,7 +391,7 @@ export class SharedWriter implements FullWriter {
         }
       }
     } finally {
-      events?.release();
+      loader?.release();
     }
   }
 }

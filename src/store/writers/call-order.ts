@@ -3,9 +3,9 @@
 // - With many writers, a conflict rejects the attempts of all unfinished calls together, but each call notices that a
 //   few microtasks later. So a conflict blocks all attempts until the next turn of the event loop. By then, every such
 //   call is waiting here.
-// - A call whose body has missed old events blocks all attempts until they are loaded, and waits here with its place.
+// - A call that has missed old data blocks all attempts until that is loaded, and waits here with its place.
 
-import { Loading, type OldEvents } from '../../features/events/old-events.js';
+import { Loading, type Loader } from '../../features/past-states/loading.js';
 import { detached } from '../../platform/async/async-context.js';
 import { platform } from '../../platform/platform.js';
 import type { CommitQueue } from '../../txn/commit/commit-queue.js';
@@ -32,7 +32,7 @@ export class CallOrder {
   #lastPlace = 0;
   /** The value of `queue.takeBacks` when all rejected calls were last known to be waiting here. */
   #takeBacks = 0;
-  /** Set while a call loads old events. */
+  /** Set while a call loads old events or batches. */
   #loading: Promise<unknown> | undefined;
   /** The number of calls that wait, or were resolved and have yet to continue. */
   #queued = 0;
@@ -68,11 +68,11 @@ export class CallOrder {
   }
 
   /**
-   * Makes an attempt. Returns undefined if its body has missed old events: the caller must then call `wait` without an
+   * Makes an attempt. Returns undefined if it has missed old data: the caller must then call `wait` without an
    * `await` in between, and make another attempt.
    */
-  attempt<A>(events: OldEvents | undefined, work: () => Promise<A>): Promise<A> | undefined {
-    const result = events === undefined ? work() : events.attempt(work);
+  attempt<A>(loader: Loader | undefined, work: () => Promise<A>): Promise<A> | undefined {
+    const result = loader === undefined ? work() : loader.attempt(work);
     if (!(result instanceof Loading)) return result;
     this.#loading = result.ended.then(() => (this.#loading = undefined));
     return undefined;

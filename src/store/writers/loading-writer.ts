@@ -1,10 +1,10 @@
-import { oldEventsOf } from '../../features/events/old-events.js';
 import type { VerifiedSnapshot } from '../../features/snapshots/verified-snapshot.js';
 import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
 import type { FullParts } from '../full-parts.js';
 import type { RestoreOptions } from '../types/options.js';
 import { CallOrder, type CallOrderParts } from './call-order.js';
 import { DurableWriter, type DurableWriterParts } from './durable-writer.js';
+import { loaderOf } from './loader-of.js';
 
 const ONLY_WRITER: CallOrderParts = {
   queue: { takeBacks: 0 },
@@ -15,7 +15,7 @@ const ONLY_WRITER: CallOrderParts = {
 
 /**
  * Commits to an exclusive log that cannot be read synchronously, such as a program's own `ByteLog`. A transaction that
- * misses old events runs again when they are loaded, and later calls wait for it.
+ * misses old events or batches runs again when they are loaded, and later calls wait for it.
  */
 export class LoadingWriter extends DurableWriter {
   readonly order = new CallOrder(ONLY_WRITER);
@@ -32,7 +32,7 @@ export class LoadingWriter extends DurableWriter {
 
   override transact(body: AnyBody, options: AnyTransactOptions): Promise<unknown> {
     if (!this.#parts.streams.isOpen) return this.#inOrder(() => super.transact(body, options));
-    return this.#inOrder(() => this.transactAccepted(body, options));
+    return this.#inOrder(() => this.transactAccepted(body, options), options);
   }
 
   override commit<A>(append: () => A): Promise<A> {
@@ -47,10 +47,10 @@ export class LoadingWriter extends DurableWriter {
     return this.#inOrder(() => super.close());
   }
 
-  async #inOrder<A>(attempt: () => Promise<A>): Promise<A> {
+  async #inOrder<A>(attempt: () => Promise<A>, options?: AnyTransactOptions): Promise<A> {
     const { order } = this;
     const place = order.nextPlace();
-    const events = oldEventsOf(this.#parts);
+    const loader = loaderOf(this.#parts, options);
     try {
       // A nested call must fail immediately.
       for (let mustWait = order.hasQueuedCalls && !this.#parts.transactions.isRunning; ; mustWait = true) {
@@ -58,11 +58,11 @@ export class LoadingWriter extends DurableWriter {
           do await order.wait(place);
           while (order.isBlocked);
         }
-        const result = order.attempt(events, attempt);
+        const result = order.attempt(loader, attempt);
         if (result !== undefined) return await result;
       }
     } finally {
-      events?.release();
+      loader?.release();
     }
   }
 }

@@ -1,6 +1,7 @@
 import { createBatch, type AnyBatch } from '../../log/batch.js';
 import { erasedTables, erasesOf } from '../../log/erasure/erasure-batch.js';
 import { erasureOffset } from '../../log/system-catalog/erasures.js';
+import { MemoirError } from '../../platform/errors.js';
 import type { BatchSource } from './find-batch.js';
 
 /** Strips `meta.erases.old` before a batch is logged. These values are for replicas, and can exceed the size limit. */
@@ -39,4 +40,11 @@ export function erasureConflict(source: ErasureSource, since: number, tablesRead
     if (table !== undefined) return { table, offset };
   }
   return undefined;
+}
+
+/** The error for a query in `expect` that reads a table from which a batch after `since` has erased values. */
+export function erasedQueryConflict(erased: { readonly table: string; readonly offset: number }, since: number) {
+  const { table, offset } = erased;
+  const message = `the expected query reads ${table}, from which batch ${offset} erased values after offset ${since}`;
+  return new MemoirError('Conflict', `${message}: read again and retry`, { table, offset, requested: since });
 }

@@ -13,7 +13,7 @@ export function offsetOfId(id: string, metadata: StoreMetadata): number | undefi
 }
 
 /**
- * The batch of a transaction id. If the log no longer has it, but the id is still remembered, the batch has only its
+ * The batch of a transaction id. If `batches` does not have it, but the id is still remembered, the batch has only its
  * id, offset and time.
  */
 export function findBatch(id: string, metadata: StoreMetadata, batches: BatchSource): AnyBatch | undefined {
