@@ -1,5 +1,5 @@
 import { feature } from '../harness/feature.js';
-import { SHARED, WRITABLE } from '../harness/kinds.js';
+import { WRITABLE } from '../harness/kinds.js';
 import { difference, type Draft } from '../harness/model.js';
 import { Refusal } from '../harness/outcome.js';
 import { step } from '../harness/part.js';
@@ -19,9 +19,7 @@ export const expectations = feature({
       const states = [model.stateAt(since), ...later.map(({ state }) => state)];
       const isOfRow = (change: { table: string; key: string }): boolean => change.table === table && change.key === key;
       const hasChanged = states.slice(1).some((state, i) => difference(states[i]!, state).some(isOfRow));
-      // A transaction does not wait for batches that only a shared log has.
-      const oldest = Math.max(world.oldestCertain(), world.is(SHARED) ? world.oldestInMemory() : 1);
-      if (since + 1 < oldest) draft.mayFailWith.push('OffsetCompacted');
+      if (since + 1 < world.oldestCertain()) draft.mayFailWith.push('OffsetCompacted');
       if (hasChanged || later.some(({ erased }) => erased?.includes(name))) throw new Refusal('Conflict');
       // A write that leaves the row as it was may count, too, and so may its expiry in this batch, or other erasures.
       const isExpiring = difference(model.last.state, draft.found).some(isOfRow);

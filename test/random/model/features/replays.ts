@@ -56,6 +56,9 @@ export const replays = feature({
       onErased({ searched }) {
         if (searched.length > 0) searchedAt = world.writer.head;
       },
+      onRestored() {
+        searchedAt = Math.min(searchedAt, model.head);
+      },
       steps: {
         replay: step({
           weight: 2,

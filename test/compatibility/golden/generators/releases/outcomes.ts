@@ -197,9 +197,9 @@ export function openFolder(dir: string, codec: ByteCodec, onError: (error: unkno
 }
 
 /** The batches of a folder, and its rows after the last one. */
-export function describeFolder(store: Awaited<ReturnType<typeof openFolder>>): string {
+export async function describeFolder(store: Awaited<ReturnType<typeof openFolder>>): Promise<string> {
   const db = store.now();
-  const batches = Array.from({ length: store.head }, (_, i) => text(store.batch(i + 1)));
+  const batches = await Array.fromAsync({ length: store.head }, async (_, i) => text(await store.batch(i + 1)));
   const scans = [db.contacts.scan(), db.bins.scan(), db.folded.scan(), db.piped.scan(), db.records.scan()];
   const rows = scans.map((scan) => text([...scan]));
   return `${[store.stateHash(), ...rows, ...batches].join('\n')}\n`;
