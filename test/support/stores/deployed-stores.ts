@@ -43,7 +43,7 @@ export function deployer(logs: StoreLogs) {
 export const write = (body: (tx: Tx) => unknown) => (store: Store) => store.transact(body);
 
 export const scheduleIn = (ms: number, options: object = {}) =>
-  write((tx) => schedule(tx as never, 'Due' as never, {}, { at: (tx['at'] as unknown as number) + ms, ...options }));
+  write((tx) => schedule(tx as never, 'Due' as never, {}, { at: tx.at + ms, ...options }));
 
 export type UpgradeRun = (old: Db, tx: Tx, rows: readonly Row[]) => void;
 

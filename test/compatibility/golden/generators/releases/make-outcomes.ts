@@ -56,7 +56,7 @@ async function writeFolder(dir: string, codec: ByteCodec): Promise<void> {
   await store.close();
 
   const reopened = await openFolder(dir, codec, console.error);
-  writeFileSync(`${dir}.txt`, describeFolder(reopened));
+  writeFileSync(`${dir}.txt`, await describeFolder(reopened));
   await reopened.close();
   // A lock names the process and the machine.
   for (const file of readdirSync(dir)) if (file.startsWith('lock')) rmSync(join(dir, file));
