@@ -12,7 +12,6 @@ export {
   type FactOf,
 } from '../features/events/decider.js';
 export { isCodecEvent } from '../codecs/definitions/event.js';
-export type { AnyStream } from '../features/events/stream-state/state-stream.js';
 export type { OldEvents } from '../features/events/old-events.js';
 export { nodeReleaseOf } from '../codecs/schema-history/schema-history.js';
 export type { MergeOptions, MergePreview } from '../features/merge/merge-types.js';
@@ -141,4 +140,4 @@ export { projectionOf } from '../projections/definition/projection.js';
 export type { SharedLogPlan } from '../storage/blocks/shared-log.js';
 export type { StandbyOptions } from './standby/standby-options.js';
 export { strandedWorkSearch } from './planning/activation-work.js';
-export type { AsyncEventStream, EventStream, MemoryEventStream } from '../log/events/event-stream-types.js';
+export type { AsyncEventStream, EventStream } from '../log/events/event-stream-types.js';

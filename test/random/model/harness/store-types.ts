@@ -50,7 +50,6 @@ export interface Committed {
 export type Db = Readonly<Record<string, Reader>>;
 
 export interface Tools {
-  readonly at: number;
   emit(type: string, data: Row, options: { readonly stream?: string }): unknown;
   nextId(name: string): number;
   stream(name: string): {
@@ -61,7 +60,7 @@ export interface Tools {
   };
 }
 
-export type Tx = Readonly<Record<string, Writer>> & Tools;
+export type Tx = Readonly<Record<string, Writer>> & Tools & { readonly at: number };
 
 type Loosened = 'transact' | 'transactAsync' | 'undo' | 'erase' | 'addIndex' | 'dropIndex' | 'addTable' | 'stream';
 

@@ -156,7 +156,13 @@ describe.each(IN_MEMORY)('%s', (_, open) => {
     const results = read(signal);
     expect(results.every(isPromise)).toBe(true);
     expect(iterationOf(store.steps({ signal }))).toEqual({ sync: false, async: true });
-    expect(await Array.fromAsync(results)).toMatchObject([{ offset: 1 }, {}, { length: 6 }, { offset: 1 }, CENTS]);
+    expect(await Array.fromAsync<unknown>(results)).toMatchObject([
+      { offset: 1 },
+      {},
+      { length: 6 },
+      { offset: 1 },
+      CENTS,
+    ]);
     await Promise.all(read(AbortSignal.abort()).map((one) => expect(one).rejects.toThrow(withCode('WaitAborted'))));
   });
 
@@ -237,7 +243,14 @@ it('a background projection returns promises, even if it follows a store in memo
   ];
   expect(results.every(isPromise)).toBe(true);
   const first = { offset: 1 };
-  expect(await Array.fromAsync(results)).toMatchObject([first, first, undefined, { length: 1 }, { length: 6 }, first]);
+  expect(await Array.fromAsync<unknown>(results)).toMatchObject([
+    first,
+    first,
+    undefined,
+    { length: 1 },
+    { length: 6 },
+    first,
+  ]);
   expect(await Array.fromAsync(store.steps(), ({ view }) => view.copies.get(1)?.cents)).toEqual(CENTS);
   expect(iterationOf(store.steps())).toEqual({ sync: false, async: true });
   expect(deliveredAtOnce(store, 1)).toEqual([]);
