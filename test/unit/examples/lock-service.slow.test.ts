@@ -76,10 +76,11 @@ it('sets a value only at the version that the caller has read', async () => {
   await expect(set('four', version)).rejects.toMatchObject({ code: 'Changed' });
 });
 
-it('follows a query through a restore without the index of the old lineage', async () => {
+it('follows a query through a restore by passing back the lineage', async () => {
   const node = await open();
   const { value: version } = await node.run('compareAndSet', { key: 'k', value: 'saved', version: 0 });
   const backup = await node.store.snapshot().toBytes();
+  const { lineage } = node.store;
   const watch = vi.spyOn(node, 'watch');
   const stop = new AbortController();
   const values = follow(node, (db) => db.values.get('k')?.value, stop.signal);
@@ -88,7 +89,7 @@ it('follows a query through a restore without the index of the old lineage', asy
   const [changed] = await Promise.all([next(), node.run('compareAndSet', { key: 'k', value: 'lost', version })]);
   await node.restore(backup);
   expect([changed, await next()]).toEqual(['lost', 'saved']);
-  expect(watch.mock.calls.map(([, options]) => options?.since)).toEqual([undefined, version, undefined]);
+  expect(watch.mock.calls.map(([, options]) => options?.lineage)).toEqual([undefined, lineage, lineage]);
   const last = next();
   stop.abort(new Error('enough'));
   await expect(last).rejects.toThrow('enough');

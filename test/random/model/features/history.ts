@@ -127,11 +127,23 @@ export const history = feature({
       },
     };
 
+    /** A snapshot in the background may let the log delete batches during an asynchronous read, which then fails. */
+    async function readAll(store: Store, method: keyof typeof readers, hasSignal: boolean): Promise<void> {
+      const past = pastOf(world, store, hasSignal);
+      try {
+        await readers[method](past);
+      } catch (error) {
+        const isOvertaken = world.oldestRetained(store) > past.oldest && store.retainedFrom <= model.keptFrom;
+        if (!isOvertaken) throw error;
+        await readAll(store, method, hasSignal);
+      }
+    }
+
     async function read({ method, hasSignal }: { method: keyof typeof readers; hasSignal: boolean }): Promise<void> {
       const findsFloor = async (): Promise<boolean> =>
         (await attemptAsync(() => world.reader.batch(world.reader.retainedFrom))).code !== 'OffsetCompacted';
       if (world.kind === 'read-only') await until('the reader notices that files were deleted', findsFloor);
-      for (const store of world.stores) await readers[method](pastOf(world, store, hasSignal));
+      for (const store of world.stores) await readAll(store, method, hasSignal);
       if (model.head > 0) tookEffect();
     }
 

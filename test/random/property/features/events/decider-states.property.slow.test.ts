@@ -109,7 +109,8 @@ function probe(tx: Tx, stream: string, by: Decider, isCold: boolean): unknown {
     (state as State).list.push('by the caller');
     return found;
   } catch (error) {
-    if (!(error instanceof MemoirError) || error.code === 'Conflict') throw error;
+    // After these errors, the body runs again.
+    if (!(error instanceof MemoirError) || ['Conflict', 'Aborted'].includes(error.code)) throw error;
     return { code: error.code, message: error.message };
   }
 }
