@@ -142,6 +142,7 @@ describe('a line', () => {
     `{"id":"1"}\n{"id":"2","any":${deep}}`,
     `{"id":"1"}\n${deep}`,
     `[{"id":"1"},{"id":"2","\\n":12345678901234567890,"any":${deep}}]`,
+    `{"id":"1"}\n{"id":"2","]\\"":12345678901234567890,"any":${deep}}`,
     `id,any\n1,${deep}`,
   ])('is refused if it is too deep: case %#', async (content) => {
     expect((await read(content, invoices)).at(-1)).toEqual(refused('2 (any )?is nested deeper than 256'));

@@ -1,6 +1,7 @@
 // The supervisor's proxy, in this process. Its release only names the port of a server that sends prepared bytes.
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
+import { STATUS_CODES } from 'node:http';
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { join } from 'node:path';
 
@@ -83,7 +84,7 @@ class Messages {
 
   answer(method: string): string {
     const random = this.#random;
-    const interim = this.#some(() => lines([this.#statusLine([100, 102, 103, 199]), ...this.#fields()]), 2);
+    const interim = this.#some(() => lines([this.#interimLine(), ...this.#fields()]), 2);
     const statusLine = this.#statusLine([200, 200, 201, 204, 206, 304, 404, 503, 999]);
     const hasBody = method !== 'HEAD' && !/^\S+ [23]04/.test(statusLine);
     const framing = random.pick(hasBody ? ['length', 'chunks', 'close'] : ['length', 'chunks', 'none']);
@@ -103,6 +104,12 @@ class Messages {
     }
     for (const line of required) headers.splice(this.#random.below(headers.length + 1), 0, line);
     return lines([startLine, ...headers]) + (hasBody ? body : '');
+  }
+
+  /** Node writes the standard reason phrase in an interim answer. Clients ignore it: see RFC 9112, section 4. */
+  #interimLine(): string {
+    const code = this.#random.pick([100, 102, 103, 199]);
+    return `HTTP/1.1 ${code} ${STATUS_CODES[code] ?? 'unknown'}`;
   }
 
   #statusLine(codes: readonly number[]): string {

@@ -3,6 +3,11 @@ const DECIMAL = /^[+-]?(\d*)\.?(\d*)(?:e([+-]?\d+))?$/i;
 /** Any decimal number of up to 15 digits survives as a double (IEEE 754), if it has no large exponent. */
 const MAY_BE_ROUNDED = /[\d.]{16}|\d[eE][+-]?\d{3}/;
 
+const STRING_OR_BRACKET = /"[^"\\]*(?:\\.[^"\\]*)*"|[[\]{}]/g;
+
+/** Twice the depth at which a row is refused, so that a value which was cut off is still refused. */
+const DEPTH_KEPT = 512;
+
 /** Whether the number that a decimal text becomes is written with the same digits again. */
 export function keepsItsDigits(text: string): boolean {
   if (!MAY_BE_ROUNDED.test(text)) return true;
@@ -40,9 +45,31 @@ export class LongNumber {
   }
 }
 
-/** Like `JSON.parse`, but returns long numbers as `LongNumber`. */
+/** Like `JSON.parse`, but returns long numbers as `LongNumber`. A value that is too deep for a row may be cut off. */
 export function parseExactJson(text: string): unknown {
-  return JSON.parse(text, MAY_BE_ROUNDED.test(text) ? readExactly : undefined);
+  if (!MAY_BE_ROUNDED.test(text)) return JSON.parse(text);
+  try {
+    return JSON.parse(text, readExactly);
+  } catch (error) {
+    // With a reviver, `JSON.parse` recurses once it has accepted the syntax, and so can overflow the stack.
+    if (!(error instanceof RangeError)) throw error;
+    return JSON.parse(cutAtDepth(text, DEPTH_KEPT), readExactly);
+  }
+}
+
+/** Empties the lists and objects at a depth of valid JSON. */
+function cutAtDepth(text: string, limit: number): string {
+  const kept: string[] = [];
+  let [depth, from] = [0, 0];
+  for (const { 0: token, index } of text.matchAll(STRING_OR_BRACKET)) {
+    if (token.startsWith('"')) continue;
+    const opens = token === '[' || token === '{';
+    if (opens) depth++;
+    if (depth === limit && opens) kept.push(text.slice(from, index + 1));
+    if (depth === limit && !opens) from = index;
+    if (!opens) depth--;
+  }
+  return kept.join('') + text.slice(from);
 }
 
 /** A reviver. For a number, `JSON.parse` passes the text that it has read as `source`. */
