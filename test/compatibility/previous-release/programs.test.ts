@@ -83,7 +83,8 @@ beforeAll(() => {
     write(`block-${i}.ts`, `${'\n'.repeat(line - 1)}${code}\nexport {};\n`);
 
   const { compilerOptions, exclude } = JSON.parse(read('tsconfig.json')) as Record<string, object>;
-  const options = { ...compilerOptions, paths: {}, noUnusedLocals: false, noUnusedParameters: false };
+  const lib = JSON.parse(fromChangelog('["ESNext"]')) as string[];
+  const options = { ...compilerOptions, lib, paths: {}, noUnusedLocals: false, noUnusedParameters: false };
   write('missing.d.ts', MISSING_PACKAGES.map((name) => `declare module '${name}';\n`).join(''));
   const include = ['block-*.ts', 'missing.d.ts', 'examples'];
   write('tsconfig.json', JSON.stringify({ compilerOptions: options, include, exclude }));
