@@ -60,7 +60,8 @@ export function parseExactJson(text: string): unknown {
 /** Empties the lists and objects at a depth of valid JSON. */
 function cutAtDepth(text: string, limit: number): string {
   const kept: string[] = [];
-  let [depth, from] = [0, 0];
+  let depth = 0;
+  let from = 0;
   for (const { 0: token, index } of text.matchAll(STRING_OR_BRACKET)) {
     if (token.startsWith('"')) continue;
     const opens = token === '[' || token === '{';

@@ -79,6 +79,8 @@ export class Session {
   /** Transactions that a subscriber runs, one for each batch. */
   readonly #nested: Call[];
   #closing = false;
+  /** True after a repeated id. Its batch may have to be loaded, and later calls wait for that. */
+  #mayWait = false;
 
   constructor(world: World, nested: readonly Call[] = []) {
     this.#world = world;
@@ -171,6 +173,8 @@ export class Session {
   call(call: Call): void {
     const number = this.#calls++;
     const prediction = this.#predict(call);
+    this.#mayWait ||= prediction.outcome === 'repeated';
+    const mayBeginLate = this.#mayWait;
     const expected = call.expect === undefined ? {} : { expect: this.#head + (call.expect === 'wrong' ? 1 : 0) };
     // The head of the model already includes the new batch.
     if (typeof prediction.outcome === 'number' && call.expect === 'right') expected.expect = prediction.outcome - 1;
@@ -185,7 +189,7 @@ export class Session {
     );
     const settle = (result: unknown): void => {
       this.#settled.push(number);
-      this.#checkOutcome(prediction, result);
+      this.#checkOutcome(prediction, result, mayBeginLate);
     };
     this.#promises.push(returned.then(settle, settle));
   }
@@ -215,7 +219,7 @@ export class Session {
     return { ...common, outcome: head + 1, after: head + 1 };
   }
 
-  #checkOutcome({ outcome, after, hasFailed, id }: Prediction, result: unknown): void {
+  #checkOutcome({ outcome, after, hasFailed, id }: Prediction, result: unknown, mayBeginLate: boolean): void {
     const { failure } = this;
     if (hasFailed) {
       expect(result).toMatchObject({ code: expect.stringMatching(/^(LogRefused|Aborted)$/) as string });
@@ -225,7 +229,9 @@ export class Session {
       const own = typeof outcome === 'number' && outcome <= failure.to;
       const code = failure.fault === 'refused' ? 'LogRefused' : 'OutcomeUnknown';
       const named = { code, offset: outcome, ...(id !== undefined && { id }) };
-      expect(result).toMatchObject(own ? named : { code: 'Aborted' });
+      // A call that has waited may begin only after the log has failed.
+      const others = mayBeginLate ? /^(LogRefused|Aborted)$/ : /^Aborted$/;
+      expect(result).toMatchObject(own ? named : { code: expect.stringMatching(others) as string });
       if (own) expect((result as MemoirError).id).toBeTypeOf('string');
       return;
     }
