@@ -66,12 +66,14 @@ export class AsyncStream {
       for (const event of events) {
         // After an erasure or a restore, the remaining events may have other values, so they are read again.
         if (!stamp.isValid) break;
-        const next = range.reverse === true ? { to: event.position - 1 } : { from: event.position + 1 };
-        rest = { ...rest, ...next, limit: rest.limit - 1 };
         taken++;
         yield event;
       }
       if (taken === events.length && taken < EVENTS_AT_ONCE) return;
+      if (taken === 0) continue;
+      const { position } = events[taken - 1]!;
+      const next = range.reverse === true ? { to: position - 1 } : { from: position + 1 };
+      rest = { ...rest, ...next, limit: rest.limit - taken };
     }
   }
 }
