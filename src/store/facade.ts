@@ -12,7 +12,7 @@ export {
   type FactOf,
 } from '../features/events/decider.js';
 export { isCodecEvent } from '../codecs/definitions/event.js';
-export type { OldEvents } from '../features/events/old-events.js';
+export type { OldData } from '../features/past-states/old-data.js';
 export { nodeReleaseOf } from '../codecs/schema-history/schema-history.js';
 export type { MergeOptions, MergePreview } from '../features/merge/merge-types.js';
 export { queryWork, type PastWork } from '../features/past-states/read-at.js';

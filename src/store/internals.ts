@@ -17,7 +17,7 @@ import type { DurationHistogram } from '../platform/collections/duration-histogr
 import type { HasWrittenBatches } from '../features/undo/actor-stacks.js';
 import type { CommandNames, CommandStacks } from '../features/undo/command-stacks.js';
 import type { HasForkLink } from '../features/merge/fork-link.js';
-import type { OldEvents } from '../features/events/old-events.js';
+import type { OldData } from '../features/past-states/old-data.js';
 import type { DeciderState, StreamFold } from '../features/events/past-stream.js';
 import type { ViewFacade } from '../engine/views/view.js';
 import type { ConsumerAdmin } from '../features/subscriptions/consumers/consumer-admin.js';
@@ -92,7 +92,7 @@ export interface WriterInternals extends HasWrittenBatches {
   [COMMAND_STACKS](names: CommandNames): CommandStacks;
   /** Reports the findings of checks that only run in development; undefined in production. */
   [DEVELOPMENT_WARN](): Warn | undefined;
-  [OLD_EVENTS](): OldEvents | undefined;
+  [OLD_EVENTS](): OldData | undefined;
   /** Undefined if the store has no projections. */
   [RUN_AFTER_REBUILDS](): RunAfterRebuilds | undefined;
 }

@@ -22,7 +22,7 @@ import { storedLastBatch } from '../core/core-reader.js';
 import { NO_OPTIONS, type AnyBody, type AnyTransactOptions } from '../txn/transaction-runner.js';
 import type { OutboxProcessor } from '../features/effects/outbox-processor.js';
 import { confirmEnvironment } from '../features/effects/environment.js';
-import { oldEventsOf, withOldEvents, type OldEvents } from '../features/events/old-events.js';
+import { oldDataOf, withOldData, type OldData } from '../features/past-states/old-data.js';
 import { WRITTEN_BATCHES, type WrittenBatches } from '../features/undo/actor-stacks.js';
 import { LoggedCommandStacks, type CommandNames, type CommandStacks } from '../features/undo/command-stacks.js';
 import { ProjectionRebuilder } from '../projections/projection-rebuilder.js';
@@ -140,7 +140,7 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
       // An asynchronous writer loads old events itself, in the order of calls.
       transact: this[IS_ASYNC]
         ? (body, given) => this.transact(body, given)
-        : (body, given) => withOldEvents(this.#parts, () => this.transact(body, given)),
+        : (body, given) => withOldData(this.#parts, () => this.transact(body, given), given),
       requireConfirmation: (body) => internalsOf(this)[REQUIRE_CONFIRMATION]?.(body) === true,
       sync: (this as { sync?: () => Promise<void> }).sync?.bind(this),
     });
@@ -183,8 +183,8 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
     return development ? warn : undefined;
   }
 
-  [OLD_EVENTS](): OldEvents | undefined {
-    return oldEventsOf(this.#parts);
+  [OLD_EVENTS](): OldData | undefined {
+    return oldDataOf(this.#parts);
   }
 
   [RUN_AFTER_REBUILDS](): RunAfterRebuilds | undefined {

@@ -6,7 +6,7 @@ import { compactedError, inFutureError, offsetOf, type Position } from '../log/p
 import type { View } from '../engine/views/view-types.js';
 import type { ConflictCheck } from '../engine/views/live/conflict-check.js';
 import { tablesOf } from '../engine/views/read-set.js';
-import type { BatchLoader } from './batch-loader.js';
+import type { Loader } from './loader.js';
 import type { ChangedKeys } from './changed-keys.js';
 import type { Committer } from './commit/committer.js';
 import type { TransactionHooks } from './transaction-hooks.js';
@@ -50,7 +50,7 @@ export interface ExpectationParts {
 }
 
 /** @throws `Conflict` if an expectation does not hold; `OffsetCompacted` and others if it cannot be checked */
-export function checkExpectations(expected: unknown, parts: ExpectationParts, loader: BatchLoader | undefined): void {
+export function checkExpectations(expected: unknown, parts: ExpectationParts, loader: Loader | undefined): void {
   if (Array.isArray(expected)) for (const one of expected) checkOne(one, parts, loader);
   else checkOne(expected, parts, loader);
 }
@@ -71,7 +71,7 @@ export function mayDependOn(expected: unknown, { trackReads }: ExpectationParts)
   };
 }
 
-function checkOne(expected: unknown, parts: ExpectationParts, loader: BatchLoader | undefined): void {
+function checkOne(expected: unknown, parts: ExpectationParts, loader: Loader | undefined): void {
   const given = (typeof expected === 'object' && expected !== null ? expected : {}) as Readonly<
     Record<string, unknown>
   >;
@@ -92,7 +92,7 @@ function checkHead(expected: number | Position, { log, committer }: ExpectationP
   );
 }
 
-function checkQuery(given: object, parts: ExpectationParts, loader: BatchLoader | undefined): void {
+function checkQuery(given: object, parts: ExpectationParts, loader: Loader | undefined): void {
   const { log, committer, trackReads, changedKeys } = parts;
   checkOptions('expect', given, ['query', 'since']);
   const { query, since } = given as { readonly query: unknown; readonly since: number | Position };

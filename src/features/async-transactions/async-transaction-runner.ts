@@ -11,8 +11,8 @@ import type { StoreWriter } from '../../core/store-writer.js';
 import type { HeadConfirmation } from '../../txn/commit/log-sharing.js';
 import { NO_OPTIONS, type AnyTransactOptions, type BatchLabels } from '../../txn/transaction-runner.js';
 import type { OpenTransaction, PublicTransaction } from '../../txn/transaction.js';
-import { Loading } from '../past-states/loading.js';
-import { oldBatchesOf, type OldBatches } from '../past-states/old-batches.js';
+import { Loading } from '../../txn/loader.js';
+import { oldDataOf, type OldData } from '../past-states/old-data.js';
 import type { PastStateParts } from '../past-states/past-states-feature.js';
 import { SlicedRead } from '../past-states/sliced-read.js';
 import { AsyncFacade } from './async-facade.js';
@@ -38,7 +38,7 @@ interface Call {
   readonly erased: ErasuresSince;
   readonly scanned: Map<string, ScannedStream>;
   /** Undefined unless `id` or `expect` may refer to batches that only a shared log has. */
-  readonly oldBatches: OldBatches | undefined;
+  readonly oldData: OldData | undefined;
   /** Undefined unless the log has many writers. */
   readonly confirmation: HeadConfirmation | undefined;
 }
@@ -85,13 +85,13 @@ export class AsyncTransactionRunner {
       taken: 0,
       erased,
       scanned: new Map(),
-      oldBatches: oldBatchesOf(this.#parts, options.commit, options.signal),
+      oldData: oldDataOf(this.#parts, options.commit, options.signal),
       confirmation: this.#writer.beginCall?.(),
     };
     try {
       return await this.#retryConflicts(call);
     } finally {
-      call.oldBatches?.release();
+      call.oldData?.release();
     }
   }
 
@@ -135,7 +135,7 @@ export class AsyncTransactionRunner {
     this.#deleteExpired(call);
     let labels: (BatchLabels & { readonly isRepeated: boolean }) | Loading;
     try {
-      labels = withOldBatches(call, () => transactions.prepare(commitOptions(call)));
+      labels = withLoader(call, () => transactions.prepare(commitOptions(call)));
     } catch (error) {
       if (commit.expect === undefined || confirmation === undefined || confirmation.isDone) throw error;
       await confirmation.request();
@@ -148,7 +148,7 @@ export class AsyncTransactionRunner {
 
   /** Call it right after `prepare`, which has loaded the batch if that was needed. */
   #repeated(call: Call, { id }: BatchLabels): Outcome {
-    return { committed: withOldBatches(call, () => this.#writer.transactOnce(() => undefined, { id })) };
+    return { committed: withLoader(call, () => this.#writer.transactOnce(() => undefined, { id })) };
   }
 
   async #runBody(call: Call, labels: BatchLabels): Promise<Outcome> {
@@ -205,7 +205,7 @@ export class AsyncTransactionRunner {
     };
     const last = commitOptions(call, labels);
     const { head } = committer;
-    const committed = expirer.pauseDuring(() => withOldBatches(call, () => this.#writer.transactOnce(repeat, last)));
+    const committed = expirer.pauseDuring(() => withLoader(call, () => this.#writer.transactOnce(repeat, last)));
     if (committed instanceof Loading) {
       // Batches that `expect` needs have left the memory while the body ran.
       await tx.run(() => committed.ended);
@@ -238,7 +238,7 @@ export class AsyncTransactionRunner {
     await call.confirmation!.request();
     if (tx.conflict !== undefined) return { conflict: tx.conflict };
     if (tx.failure !== undefined || this.#receivedBatches() === received) return undefined;
-    const labels = withOldBatches(call, () => this.#parts.transactions.prepare(call.options.commit));
+    const labels = withLoader(call, () => this.#parts.transactions.prepare(call.options.commit));
     if (labels instanceof Loading) return labels.ended.then(() => this.#replaceStaleError(call, tx, received));
     if (labels.isRepeated) return this.#repeated(call, labels);
     const conflict = this.#finishCheck(tx, tx.check());
@@ -273,8 +273,8 @@ export class AsyncTransactionRunner {
 }
 
 /** Calls `work`, which checks the options of the call once. */
-function withOldBatches<A>({ oldBatches }: Call, work: () => A): A | Loading {
-  return oldBatches === undefined ? work() : oldBatches.attempt(work);
+function withLoader<A>({ oldData }: Call, work: () => A): A | Loading {
+  return oldData === undefined ? work() : oldData.attempt(work);
 }
 
 /** @param labels the result of `prepare`, if it has been called */

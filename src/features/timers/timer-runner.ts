@@ -17,7 +17,7 @@ import { NO_OPTIONS } from '../../txn/transaction-runner.js';
 import { PublicTransaction } from '../../txn/transaction.js';
 import { Rejection, rejectionReason } from '../commands/rejection.js';
 import type { EventParts } from '../events/events-feature.js';
-import { oldEventsOf, type OldEvents } from '../events/old-events.js';
+import { oldDataOf, type OldData } from '../past-states/old-data.js';
 import { LEFT_PREFIX } from '../events/stored-event.js';
 import { Alarm, type DueWork } from '../expiry/alarm.js';
 import { ExpiryClock } from '../expiry/expiry-clock.js';
@@ -207,11 +207,11 @@ function ignoreRebuild(error: unknown): void {
 
 /** Loads the events that the commands of timers need, but only a shared log has, and has the timers fire again. */
 class MissedEvents {
-  readonly #events: OldEvents | undefined;
+  readonly #events: OldData | undefined;
   readonly #streams = new Set<string>();
 
   constructor(parts: EventParts) {
-    this.#events = oldEventsOf(parts);
+    this.#events = oldDataOf(parts);
   }
 
   /** True if a command has missed events, so that no timer can fire before they are loaded. */
@@ -230,10 +230,10 @@ class MissedEvents {
     return events === undefined ? fire() : this.#repeat(events, fire).finally(() => events.release());
   }
 
-  async #repeat<A>(events: OldEvents, fire: () => A[] | Promise<A[]>): Promise<A[]> {
+  async #repeat<A>(events: OldData, fire: () => A[] | Promise<A[]>): Promise<A[]> {
     const outcomes = await fire();
     while (this.exist()) {
-      for (const stream of this.#streams) await events.load(stream, undefined, () => undefined);
+      for (const stream of this.#streams) await events.load(stream, undefined);
       this.#streams.clear();
       outcomes.push(...(await fire()));
     }

@@ -14,7 +14,7 @@ import { SYNC, type Pacer } from '../../platform/scheduling/pacer.js';
 import { checkStep } from '../../txn/body-result.js';
 import { lastErasure } from '../../txn/metadata/erases.js';
 import type { AnyTransactOptions } from '../../txn/transaction-runner.js';
-import { withOldEvents } from '../events/old-events.js';
+import { withOldData } from '../past-states/old-data.js';
 import type { AnyResolve } from '../merge/conflicts.js';
 import type { TheirChange } from '../merge/merge-changes.js';
 import { mergeFields } from '../merge/merge-fields.js';
@@ -49,7 +49,7 @@ export function undo(parts: UndoParts, writer: StoreWriter, subject: UndoTarget 
     const merge = undoAsMerge(parts, isResult(subject) ? checkedAgainst(subject, target) : target, options);
     if (options.dryRun !== true) return commitMerge(parts, writer, merge);
     const preview = (): unknown => previewMerge(parts, writer, merge);
-    return writer.isAsync === true ? withOldEvents(parts, preview) : preview();
+    return writer.isAsync === true ? withOldData(parts, preview) : preview();
   };
   const target = isRange(point) ? rangeTarget(parts, point, writer.isAsync === true) : batchTarget(parts, point);
   return target instanceof Promise ? target.then(run) : run(target);

@@ -4,7 +4,7 @@ import { upgradesBase } from '../../log/system-catalog/upgrade-progress.js';
 import type { VerifiedSnapshotFile } from '../snapshots/verified-snapshot.js';
 import { ProjectionRebuilder } from '../../projections/projection-rebuilder.js';
 import type { StoreWriter } from '../../core/store-writer.js';
-import { withOldEvents } from '../events/old-events.js';
+import { withOldData } from '../past-states/old-data.js';
 import { loadOldState, readOldState, type OldView } from './old-state.js';
 import { pendingUpgrades } from './pending-upgrades.js';
 import type { UpgradeParts } from './upgrades-feature.js';
@@ -92,7 +92,7 @@ async function runAll(
   const hasSeveralSteps = upgrades.length > 1 || upgrades[0]?.portions !== undefined;
   try {
     if (rehearses && hasSeveralSteps && !start.isResumed)
-      await withOldEvents(parts, () => parts.expirer.pauseDuring(() => run.rehearse()));
+      await withOldData(parts, () => parts.expirer.pauseDuring(() => run.rehearse()));
     for (const step of run.steps()) await act(step);
     return true;
   } catch (error) {

@@ -4,6 +4,7 @@ import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { SerialQueue } from '../../platform/async/serial-queue.js';
 import { settlesWithin } from '../../platform/async/settles-within.js';
+import { oldDataOf } from '../../features/past-states/old-data.js';
 import type { VerifiedSnapshot } from '../../features/snapshots/verified-snapshot.js';
 import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
 import type { HeadConfirmation } from '../../txn/commit/log-sharing.js';
@@ -17,7 +18,6 @@ import { runUpgrades } from '../../features/upgrades/run-upgrades.js';
 import { CallOrder } from '../writers/call-order.js';
 import type { DurableWriter, StaleReadCheck } from '../writers/durable-writer.js';
 import type { FullWriter } from '../writers/full-writer.js';
-import { loaderOf } from '../writers/loader-of.js';
 import { LOSSES_MIN, type AppendTurns } from './append-turns.js';
 import { BlockReceiver, type BlockReceiverParts } from './block-receiver.js';
 import { HeadConfirmer } from './head-confirmer.js';
@@ -359,7 +359,7 @@ export class SharedWriter implements FullWriter {
     const { order } = this;
     const place = order.nextPlace();
     // An exclusive call waits for no other call, because they all wait for it.
-    const loader = isExclusive ? undefined : loaderOf(parts, options);
+    const loader = isExclusive ? undefined : oldDataOf(parts, options);
     let { epoch } = log;
     let conflicts = 0;
     let isLoading = false;

@@ -5,10 +5,11 @@
 //   call is waiting here.
 // - A call that has missed old data blocks all attempts until that is loaded, and waits here with its place.
 
-import { Loading, type Loader } from '../../features/past-states/loading.js';
+import type { OldData } from '../../features/past-states/old-data.js';
 import { detached } from '../../platform/async/async-context.js';
 import { platform } from '../../platform/platform.js';
 import type { CommitQueue } from '../../txn/commit/commit-queue.js';
+import { Loading } from '../../txn/loader.js';
 
 export interface CallOrderParts {
   readonly queue: Pick<CommitQueue, 'takeBacks'>;
@@ -71,7 +72,7 @@ export class CallOrder {
    * Makes an attempt. Returns undefined if it has missed old data: the caller must then call `wait` without an
    * `await` in between, and make another attempt.
    */
-  attempt<A>(loader: Loader | undefined, work: () => Promise<A>): Promise<A> | undefined {
+  attempt<A>(loader: OldData | undefined, work: () => Promise<A>): Promise<A> | undefined {
     const result = loader === undefined ? work() : loader.attempt(work);
     if (!(result instanceof Loading)) return result;
     this.#loading = result.ended.then(() => (this.#loading = undefined));

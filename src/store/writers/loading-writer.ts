@@ -1,10 +1,10 @@
+import { oldDataOf, type OldData } from '../../features/past-states/old-data.js';
 import type { VerifiedSnapshot } from '../../features/snapshots/verified-snapshot.js';
 import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
 import type { FullParts } from '../full-parts.js';
 import type { RestoreOptions } from '../types/options.js';
 import { CallOrder, type CallOrderParts } from './call-order.js';
 import { DurableWriter, type DurableWriterParts } from './durable-writer.js';
-import { loaderOf } from './loader-of.js';
 
 const ONLY_WRITER: CallOrderParts = {
   queue: { takeBacks: 0 },
@@ -47,17 +47,21 @@ export class LoadingWriter extends DurableWriter {
     return this.#inOrder(() => super.close());
   }
 
-  async #inOrder<A>(attempt: () => Promise<A>, options?: AnyTransactOptions): Promise<A> {
+  #inOrder<A>(attempt: () => Promise<A>, options?: AnyTransactOptions): Promise<A> {
     const { order } = this;
     const place = order.nextPlace();
-    const loader = loaderOf(this.#parts, options);
+    const loader = oldDataOf(this.#parts, options);
+    // A nested call must fail immediately.
+    const mustWait = order.hasQueuedCalls && !this.#parts.transactions.isRunning;
+    return (mustWait ? undefined : order.attempt(loader, attempt)) ?? this.#afterWaiting(place, loader, attempt);
+  }
+
+  async #afterWaiting<A>(place: number, loader: OldData | undefined, attempt: () => Promise<A>): Promise<A> {
+    const { order } = this;
     try {
-      // A nested call must fail immediately.
-      for (let mustWait = order.hasQueuedCalls && !this.#parts.transactions.isRunning; ; mustWait = true) {
-        if (mustWait) {
-          do await order.wait(place);
-          while (order.isBlocked);
-        }
+      for (;;) {
+        do await order.wait(place);
+        while (order.isBlocked);
         const result = order.attempt(loader, attempt);
         if (result !== undefined) return await result;
       }

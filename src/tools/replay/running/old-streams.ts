@@ -1,5 +1,5 @@
 import type { EventParts } from '../../../features/events/events-feature.js';
-import { oldEventsOf, type OldEvents } from '../../../features/events/old-events.js';
+import { oldDataOf, type OldData } from '../../../features/past-states/old-data.js';
 import { Cancellation, type Abort } from '../../../platform/async/abort.js';
 
 /** The size up to which loaded events are kept for later commands. */
@@ -12,13 +12,13 @@ export class MissingStreams {
 
 /** Caches old events for handlers. A transaction cannot wait, so it runs again once its events are loaded. */
 export class OldStreams {
-  readonly #events: OldEvents | undefined;
+  readonly #events: OldData | undefined;
   readonly #signal: Abort;
   readonly #loaded = new Set<string>();
   #mustRelease = false;
 
   constructor(parts: EventParts, signal: Abort = new Cancellation()) {
-    this.#events = oldEventsOf(parts);
+    this.#events = oldDataOf(parts);
     this.#signal = signal;
   }
 

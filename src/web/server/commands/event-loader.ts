@@ -7,7 +7,7 @@
 // - Events count as the user's memory from their load until the command has its outcome. A user has one load at a time.
 
 import { MemoirError, unlessAborted, type Steps } from '../../../core/facade.js';
-import { internalsOf, OLD_EVENTS, type OldEvents } from '../../../store/facade.js';
+import { internalsOf, OLD_EVENTS, type OldData } from '../../../store/facade.js';
 import { ProblemError } from '../http/problems.js';
 import type { RequestContext } from '../request-context.js';
 import type { Charge } from '../resources/memory-account.js';
@@ -40,7 +40,7 @@ export class EventLoader {
     return this.#untilComplete(request, events, () => startAttempt(events, work, commit));
   }
 
-  async #untilComplete(request: CommandRequest, events: OldEvents, start: () => Attempt): Promise<Executed> {
+  async #untilComplete(request: CommandRequest, events: OldData, start: () => Attempt): Promise<Executed> {
     const { context } = request;
     let attempt = start();
     let charge: Charge | undefined;
@@ -84,7 +84,7 @@ export class EventLoader {
     return loaded;
   }
 
-  async #load(stream: string, events: OldEvents, context: RequestContext, charge: Charge): Promise<void> {
+  async #load(stream: string, events: OldData, context: RequestContext, charge: Charge): Promise<void> {
     try {
       await events.load(stream, context.signal, (bytes) => charge.resize(bytes));
     } catch (error) {
@@ -100,7 +100,7 @@ export class EventLoader {
   }
 }
 
-function startAttempt(events: OldEvents, work: Work, commit: Commit): Attempt {
+function startAttempt(events: OldData, work: Work, commit: Commit): Attempt {
   const missing = new Set<string>();
   const run: Work['run'] = (tx) => {
     events.provide(tx, missing);
