@@ -1,4 +1,4 @@
-import { binarySearch, isCopiedLog, MemoirError, type Tables } from '../core/facade.js';
+import { binarySearch, isCopiedLog, MemoirError, show, type Tables } from '../core/facade.js';
 import { storeHeadIn, type MachineSetup, type Store } from '../store/facade.js';
 import type { Entry } from './types.js';
 
@@ -115,7 +115,7 @@ export class EntryIndexes {
 
 export function checkIndex(index: number): void {
   if (Number.isSafeInteger(index) && index >= 0) return;
-  throw new MemoirError('OffsetInvalid', `an index must be a whole number from 0, got ${index}`);
+  throw new MemoirError('OffsetInvalid', `an index must be a whole number from 0, got ${show(index)}`);
 }
 
 function indexIn({ meta }: { readonly meta: unknown }): number {

@@ -115,6 +115,7 @@ export interface Watched<A> {
   /**
    * The history that `index` belongs to. It is the same on all members that are up to date. Machines of `createFsm`
    * without the option `lineage` answer `'unnamed'` until they load a backup, since their `store.lineage` differs.
+   * So does every machine while it is empty.
    */
   readonly lineage: string;
   readonly value: A;
@@ -237,8 +238,8 @@ export interface Fsm<S extends Tables, C extends Commands<S, E>, E extends Event
    * up. Begin without `since`, to get the current result immediately. Then pass the `index` and the `lineage` of each
    * answer to the next call, on any machine.
    *
-   * If `since` has not been applied yet, it waits for that first. A machine has no leader to ask, so when the time is
-   * up, it answers from its own state, even if that is older than `since`.
+   * If `since` has not been applied yet, it waits for that first, and rejects with `LogRefused` when the time is up.
+   * Without `lineage`, it cannot tell a lag from a restore, so it then answers from its own, older state.
    *
    * Indexes start again after `restoreBackup`, so a caller with another `lineage` is answered immediately. Only an
    * empty machine waits for `since` first, because it has yet to get the state of its cluster. As in Consul, a watch

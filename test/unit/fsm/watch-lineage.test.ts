@@ -48,7 +48,7 @@ async function expectToWait(answer: Promise<unknown>): Promise<void> {
 
 it('answers a first call immediately, even if the result is empty', async () => {
   const fsm = machine('locks');
-  expect(await fsm.watch(nothing)).toEqual({ index: 0, lineage: 'locks', value: null });
+  expect(await fsm.watch(nothing)).toEqual({ index: 0, lineage: 'unnamed', value: null });
   setUp(fsm);
   add('a', fsm);
   expect(await fsm.watch(nothing, FOREVER)).toEqual({ index: fsm.appliedIndex, lineage: 'locks', value: null });
@@ -129,6 +129,28 @@ describe.each(['locks', undefined])('on machines with the option lineage: %s', (
     await expectToWait(answer);
     add('d', joining);
     expect(await answer).toMatchObject({ lineage: 'second', value: 4 });
+  });
+
+  it('fails on a member that is still behind when the time is up, and does not answer with older rows', async () => {
+    const [ahead, behind] = cluster();
+    add('d', ahead);
+    const restored = machine(lineage);
+    await restored.restoreBackup(await bytesOf(ahead), { lineage: 'second' });
+    for (const [asked, source] of [
+      [behind, ahead],
+      [machine(lineage), ahead],
+      [machine(lineage), restored],
+    ] as const) {
+      const answer = asked.watch(size, { ...after(await source.watch(size)), timeoutMs: 5 });
+      await expect(answer).rejects.toMatchObject({ code: 'LogRefused', reason: 'NodeStale' });
+    }
+  });
+
+  it('shows a backup to a caller that has seen the empty machine, also under the same lineage', async () => {
+    const fsm = machine('second');
+    const last = await fsm.watch(size);
+    await fsm.restoreBackup(await bytesOf(cluster()[0]), { lineage: 'second' });
+    expect(await fsm.watch(size, after(last))).toEqual({ index: 0, lineage: 'second', value: 3 });
   });
 });
 
