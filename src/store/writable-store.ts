@@ -3,6 +3,7 @@ import type { Table, Tables } from '../codecs/definitions/table-types.js';
 import { copyGraph } from '../codecs/values/copy-graph.js';
 import type { AsyncBody } from '../features/async-transactions/async-types.js';
 import { CommandRunner } from '../features/commands/command-runner.js';
+import type { CallStore } from '../features/commands/execute-call.js';
 import type { CommandResult, CommandRunOptions } from '../features/commands/command-types.js';
 import type { ErasureReceipt } from '../features/erasure/erasure-types.js';
 import type { Projection } from '../projections/definition/projection-types.js';
@@ -22,7 +23,7 @@ import { storedLastBatch } from '../core/core-reader.js';
 import { NO_OPTIONS, type AnyBody, type AnyTransactOptions } from '../txn/transaction-runner.js';
 import type { OutboxProcessor } from '../features/effects/outbox-processor.js';
 import { confirmEnvironment } from '../features/effects/environment.js';
-import { oldDataOf, withOldData, type OldData } from '../features/past-states/old-data.js';
+import { oldDataOf, type OldData } from '../features/past-states/old-data.js';
 import { WRITTEN_BATCHES, type WrittenBatches } from '../features/undo/actor-stacks.js';
 import { LoggedCommandStacks, type CommandNames, type CommandStacks } from '../features/undo/command-stacks.js';
 import { ProjectionRebuilder } from '../projections/projection-rebuilder.js';
@@ -38,6 +39,7 @@ import type { StoreEffects } from '../features/effects/control-types.js';
 import type { RestoreOptions } from './types/options.js';
 import type { RebuildOptions, Rebuilt } from '../projections/rebuild-types.js';
 import type { AnyStore } from './types/writable-store.js';
+import { CallOrder } from './writers/call-order.js';
 import type { FullWriter } from './writers/full-writer.js';
 import {
   COMMAND_STACKS,
@@ -138,9 +140,7 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
   run(name: string, input: unknown, options?: CommandRunOptions): Promise<CommandResult<unknown>> {
     this.#commands ??= new CommandRunner(this.#parts, {
       // An asynchronous writer loads old events itself, in the order of calls.
-      transact: this[IS_ASYNC]
-        ? (body, given) => this.transact(body, given)
-        : (body, given) => withOldData(this.#parts, () => this.transact(body, given), given),
+      transact: this[IS_ASYNC] ? (body, given) => this.transact(body, given) : this.#loadingTransact(),
       requireConfirmation: (body) => internalsOf(this)[REQUIRE_CONFIRMATION]?.(body) === true,
       sync: (this as { sync?: () => Promise<void> }).sync?.bind(this),
     });
@@ -260,6 +260,18 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
   async rebuild<O extends Tables>(projection: Projection<O>, options: RebuildOptions<O> = {}): Promise<Rebuilt<O>> {
     this.#parts.bodyReads.noteWrite('rebuild');
     return new ProjectionRebuilder(this.#parts, this.#writer).rebuild(projection, options);
+  }
+
+  /** Lets the commands of a synchronous store wait for old data, in the order of their calls. */
+  #loadingTransact(): CallStore['transact'] {
+    const order = new CallOrder();
+    const { transactions } = this.#parts;
+    return (body, given) => {
+      const loader = oldDataOf(this.#parts, given);
+      const attempt = () => this.transact(body, given);
+      if (loader === undefined && !order.hasQueuedCalls) return attempt();
+      return order.run(loader, () => Promise.try(attempt), transactions.isRunning);
+    };
   }
 
   /** Copies options if the caller could change them before a queued body runs, or runs again. */

@@ -61,12 +61,8 @@ export function oldDataOf(parts: LoaderParts, options?: AnyTransactOptions, sign
  * Calls `work`, which begins one transaction or dry run, again whenever that has missed data. Other calls do not wait
  * for it. It returns a promise if the transaction can miss data.
  */
-export function withOldData<A>(
-  parts: LoaderParts,
-  work: () => A,
-  options?: AnyTransactOptions,
-): A | Promise<Awaited<A>> {
-  const data = oldDataOf(parts, options);
+export function withOldData<A>(parts: LoaderParts, work: () => A): A | Promise<Awaited<A>> {
+  const data = oldDataOf(parts);
   return data === undefined ? work() : untilLoaded(data, work);
 }
 
@@ -84,6 +80,8 @@ async function untilLoaded<A>(data: OldData, work: () => A): Promise<Awaited<A>>
 
 /** What was loaded from the log for the attempts of one transaction. */
 export class OldData implements Loader {
+  /** The error of a load. The next attempt that misses data fails with it. */
+  failure: MemoirError | undefined;
   readonly #parts: StoreParts;
   readonly #signal: Abort | undefined;
   /** Undefined until the first load, which most transactions do not need. */
@@ -99,8 +97,6 @@ export class OldData implements Loader {
   #unpin: (() => void) | undefined;
   /** What the running `attempt` has missed. */
   #missing: Miss | undefined;
-  /** The error of a load of `attempt`. The next attempt that misses data fails with it. */
-  #failure: MemoirError | undefined;
 
   constructor(parts: StoreParts, signal: Abort | undefined) {
     this.#parts = parts;
@@ -184,7 +180,7 @@ export class OldData implements Loader {
 
   /** Notes what must be loaded, and returns the error that ends the attempt. */
   #noteMiss(miss: Miss): MemoirError {
-    if (this.#failure !== undefined) return this.#failure;
+    if (this.failure !== undefined) return this.failure;
     this.#missing = miss;
     return missError(miss.what, miss.fields);
   }
@@ -195,8 +191,8 @@ export class OldData implements Loader {
     } catch (cause) {
       if (!(cause instanceof MemoirError)) {
         const message = `${what} could not be loaded: ${messageOf(cause)}`;
-        this.#failure = new MemoirError('LogRefused', message, { ...fields, cause });
-      } else if (cause.code !== 'LineageChanged') this.#failure = cause;
+        this.failure = new MemoirError('LogRefused', message, { ...fields, cause });
+      } else if (cause.code !== 'LineageChanged') this.failure = cause;
       // After a restore, the next attempt finds out which data it needs now.
     }
   }

@@ -381,7 +381,7 @@ export class SharedWriter implements FullWriter {
         ({ epoch } = log);
         this.#receiver.checkReceiving();
         try {
-          const result = order.attempt(loader, attempt);
+          const result = order.attempt(place, loader, attempt);
           isLoading = result === undefined;
           if (result !== undefined) return await result;
         } catch (error) {

@@ -3,10 +3,12 @@
 // - With many writers, a conflict rejects the attempts of all unfinished calls together, but each call notices that a
 //   few microtasks later. So a conflict blocks all attempts until the next turn of the event loop. By then, every such
 //   call is waiting here.
-// - A call that has missed old data blocks all attempts until that is loaded, and waits here with its place.
+// - A call that has missed old data blocks all attempts until that is loaded, and waits here with its place. If the
+//   log cannot be reached, the calls that have waited meanwhile fail at their first miss, so timeouts do not add up.
 
 import type { OldData } from '../../features/past-states/old-data.js';
 import { detached } from '../../platform/async/async-context.js';
+import type { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import type { CommitQueue } from '../../txn/commit/commit-queue.js';
 import { Loading } from '../../txn/loader.js';
@@ -20,6 +22,13 @@ export interface CallOrderParts {
   /** True while a call runs that `whenReady` waits for. */
   readonly hasExclusiveCall: () => boolean;
 }
+
+const ONLY_WRITER: CallOrderParts = {
+  queue: { takeBacks: 0 },
+  whenResumed: () => Promise.resolve(),
+  whenReady: () => Promise.resolve(),
+  hasExclusiveCall: () => false,
+};
 
 interface WaitingCall {
   readonly place: number;
@@ -37,8 +46,10 @@ export class CallOrder {
   #loading: Promise<unknown> | undefined;
   /** The number of calls that wait, or were resolved and have yet to continue. */
   #queued = 0;
+  /** Why the log has last refused a load, and the place of the newest call at that time. */
+  #outage: { readonly error: MemoirError; readonly lastPlace: number } | undefined;
 
-  constructor(parts: CallOrderParts) {
+  constructor(parts = ONLY_WRITER) {
     this.#parts = parts;
   }
 
@@ -72,19 +83,45 @@ export class CallOrder {
    * Makes an attempt. Returns undefined if it has missed old data: the caller must then call `wait` without an
    * `await` in between, and make another attempt.
    */
-  attempt<A>(loader: OldData | undefined, work: () => Promise<A>): Promise<A> | undefined {
-    const result = loader === undefined ? work() : loader.attempt(work);
+  attempt<A>(place: number, loader: OldData | undefined, work: () => Promise<A>): Promise<A> | undefined {
+    if (loader === undefined) return work();
+    if (this.#outage !== undefined && place <= this.#outage.lastPlace) loader.failure ??= this.#outage.error;
+    const result = loader.attempt(work);
     if (!(result instanceof Loading)) return result;
-    this.#loading = result.ended.then(() => (this.#loading = undefined));
+    this.#loading = result.ended.then(() => {
+      this.#loading = undefined;
+      if (loader.failure?.code === 'LogRefused') this.#outage = { error: loader.failure, lastPlace: this.#lastPlace };
+    });
     return undefined;
   }
 
-  /** Calls `work` when the calls that are queued now have made their attempts. */
-  async afterQueuedCalls<A>(work: () => A): Promise<Awaited<A>> {
+  /**
+   * Makes attempts until one has missed no old data, for a writer that has no conflicts.
+   *
+   * @param isNested true for a call within a transaction, which must fail immediately
+   */
+  run<A>(loader: OldData | undefined, work: () => Promise<A>, isNested: boolean): Promise<A> {
     const place = this.nextPlace();
-    do await this.wait(place);
-    while (this.isBlocked);
-    return await work();
+    const result = this.hasQueuedCalls && !isNested ? undefined : this.attempt(place, loader, work);
+    return result ?? this.#runAfterWaiting(place, loader, work);
+  }
+
+  async #runAfterWaiting<A>(place: number, loader: OldData | undefined, work: () => Promise<A>): Promise<A> {
+    try {
+      for (;;) {
+        do await this.wait(place);
+        while (this.isBlocked);
+        const result = this.attempt(place, loader, work);
+        if (result !== undefined) return await result;
+      }
+    } finally {
+      loader?.release();
+    }
+  }
+
+  /** Calls `work` when the calls that are queued now have made their attempts. */
+  afterQueuedCalls<A>(work: () => A): Promise<Awaited<A>> {
+    return this.#runAfterWaiting(this.nextPlace(), undefined, async (): Promise<Awaited<A>> => await work());
   }
 
   async #release(): Promise<void> {

@@ -1,24 +1,17 @@
-import { oldDataOf, type OldData } from '../../features/past-states/old-data.js';
+import { oldDataOf } from '../../features/past-states/old-data.js';
 import type { VerifiedSnapshot } from '../../features/snapshots/verified-snapshot.js';
 import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
 import type { FullParts } from '../full-parts.js';
 import type { RestoreOptions } from '../types/options.js';
-import { CallOrder, type CallOrderParts } from './call-order.js';
+import { CallOrder } from './call-order.js';
 import { DurableWriter, type DurableWriterParts } from './durable-writer.js';
-
-const ONLY_WRITER: CallOrderParts = {
-  queue: { takeBacks: 0 },
-  whenResumed: () => Promise.resolve(),
-  whenReady: () => Promise.resolve(),
-  hasExclusiveCall: () => false,
-};
 
 /**
  * Commits to an exclusive log that cannot be read synchronously, such as a program's own `ByteLog`. A transaction that
  * misses old events or batches runs again when they are loaded, and later calls wait for it.
  */
 export class LoadingWriter extends DurableWriter {
-  readonly order = new CallOrder(ONLY_WRITER);
+  readonly order = new CallOrder();
   readonly #parts: FullParts;
 
   constructor(given: DurableWriterParts) {
@@ -48,25 +41,6 @@ export class LoadingWriter extends DurableWriter {
   }
 
   #inOrder<A>(attempt: () => Promise<A>, options?: AnyTransactOptions): Promise<A> {
-    const { order } = this;
-    const place = order.nextPlace();
-    const loader = oldDataOf(this.#parts, options);
-    // A nested call must fail immediately.
-    const mustWait = order.hasQueuedCalls && !this.#parts.transactions.isRunning;
-    return (mustWait ? undefined : order.attempt(loader, attempt)) ?? this.#afterWaiting(place, loader, attempt);
-  }
-
-  async #afterWaiting<A>(place: number, loader: OldData | undefined, attempt: () => Promise<A>): Promise<A> {
-    const { order } = this;
-    try {
-      for (;;) {
-        do await order.wait(place);
-        while (order.isBlocked);
-        const result = order.attempt(loader, attempt);
-        if (result !== undefined) return await result;
-      }
-    } finally {
-      loader?.release();
-    }
+    return this.order.run(oldDataOf(this.#parts, options), attempt, this.#parts.transactions.isRunning);
   }
 }

@@ -9,7 +9,9 @@ import { eitherDecider, transactTask, tryDecideOn } from '../../../../src/entrie
 import { decideOn, decider, event, MemoirError, openStore, table, upgrade } from '../../../../src/entries/index.js';
 import { listTimers, schedule } from '../../../../src/entries/index.js';
 import type { LogPlan, Transaction } from '../../../../src/entries/index.js';
+import { fileLog } from '../../../../src/entries/log-file.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 
@@ -226,6 +228,37 @@ describe.each<Kind>(['one writer', 'many writers', 'a ByteLog'])('a body that re
     await expect(store.run('guess', 'b')).rejects.toMatchObject({ name: 'MemoirError', code: 'Damaged' });
   });
 
+  it('shares the outage of a load with the calls that have waited, so that timeouts do not add up', async () => {
+    const { store, duringLoad } = await opened(kind);
+    duringLoad(() => sleep(5).then(() => Promise.reject(new Error('the database is down'))));
+    const calls = [append('a', '3'), append('b', '4'), append('new', '5')].map((body) => store.transact(body));
+    const refused = { reason: { code: 'LogRefused' } };
+    expect(await Promise.allSettled(calls)).toMatchObject([refused, refused, { status: 'fulfilled' }]);
+    expect(await store.transact(append('a', '6'))).toMatchObject({ result: '126' });
+  });
+
+  it('is not told of a `Conflict` in `transactAsync`', async () => {
+    const { store } = await opened(kind);
+    const codes: string[] = [];
+    await store.transactAsync(async (tx) => {
+      await sleep(0);
+      try {
+        Array.from(tx.stream('a').read());
+      } catch (error) {
+        codes.push((error as MemoirError).code);
+      }
+    });
+    expect(codes).toEqual(['Aborted']);
+  });
+
+  it('is not overtaken by a later `run` on a fork', async () => {
+    const { store } = await opened(kind);
+    using fork = await store.fork();
+    const ended: string[] = [];
+    await Promise.all(['a', 'new'].map((stream) => fork.run('guess', stream).then(() => ended.push(stream))));
+    expect(ended).toEqual(['a', 'new']);
+  });
+
   it('can be `compensate`, also in a dry run', async () => {
     const { store } = await opened(kind);
     const batch = await store.transact((tx) => say(tx, 'other', '!'));
@@ -286,4 +319,14 @@ it('decides on the events that another writer appends during the load', async ()
   });
   const batches = await Promise.all([store.transact(append('a', '3')), store.transact(append('a', '4'))]);
   expect(batches.map(({ result }) => result)).toEqual(['12wxyz3', '12wxyz34']);
+});
+
+it('gives a repeated id its old batch on the fork of a folder', async () => {
+  await using store = await openStore({ ...definitions, log: fileLog({ dir: testFolder() }) });
+  await store.transact((tx) => say(tx, 'a', '1'), { id: 'first' });
+  for (const text of '2345') await store.transact((tx) => say(tx, 'b', text));
+  using fork = await store.fork();
+  const first = { repeated: true, events: [{ data: { text: '1' } }] };
+  expect(fork.transact(() => undefined, { id: 'first' })).toMatchObject(first);
+  expect(await fork.transactAsync(() => sleep(0), { id: 'first' })).toMatchObject(first);
 });
