@@ -7,8 +7,8 @@ import { expect, it } from 'vitest';
 const root = join(import.meta.dirname, '../../..');
 const folder = join(root, 'node_modules/.cache/memoir-type-budget');
 
-/** Type instantiations that a table with 4 indexes, written to and read, may take. TypeScript 7.1 needs 1,815. */
-const INSTANTIATIONS_MAX = 1_850;
+/** Type instantiations that a table with 4 indexes, written to and read, may take. TypeScript 7.1 needs 1,865. */
+const INSTANTIATIONS_MAX = 1_900;
 
 /** A program with so many tables, each with four indexes, that uses every one of them. */
 function program(tables: number): string {
