@@ -39,5 +39,5 @@ it.each([
     .poll(() => onUnassigned.mock.calls)
     .toMatchObject([[[{ input: 'missing', error: { code: 'RowNotFound' } }]]]);
   await expect.poll(() => client.status.refused.map(({ input }) => input)).toEqual(inStore);
-  await expect.poll(listed).toEqual(left);
+  await expect.poll(() => listed()).toEqual(left);
 });
