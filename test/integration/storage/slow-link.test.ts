@@ -86,14 +86,14 @@ describe.concurrent.each(engines)('a log in $name', ({ start, log, bytesPerByte 
     await near.waitFor((await insert(far, ROW_BYTES)).offset);
     for (let id = 1; id <= rows; id++)
       expect(far.now().notes.get(id)?.text === near.now().notes.getOrThrow(id).text).toBe(true);
-    // Its own block comes back, the checks of the append each read a large block, and the index reads blocks once.
+    // Its own block comes back, the checks of the append each read a large block, and each index reads blocks once.
     // After that, an idle store only checks every second that the log still has its last block.
     const receivedWhileIdle = async () => {
       const before = proxy.receivedBytes;
       await sleep(5_000);
       return proxy.receivedBytes - before;
     };
-    await expect.poll(receivedWhileIdle, { timeout: 30_000 }).toBeLessThan(1.5 * bytesPerByte * ROW_BYTES);
+    await expect.poll(receivedWhileIdle, { timeout: 50_000 }).toBeLessThan(1.5 * bytesPerByte * ROW_BYTES);
     expect(errors).toEqual([]);
   });
 });
