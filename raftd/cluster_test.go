@@ -10,17 +10,22 @@ import (
 	"testing"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 )
 
 // startCluster returns three nodes, the leader first.
 func startCluster(t *testing.T) []*process {
+	return startClusterOn(t, func(options) vfs.FS { return vfs.Default })
+}
+
+func startClusterOn(t *testing.T, filesOf func(options) vfs.FS) []*process {
 	var all []*process
 	founders := map[string]string{}
 	for _, id := range []string{"a", "b", "c"} {
 		o := optionsOf(t, 1000)
 		o.ID, o.Bootstrap, founders[id] = id, founders, o.Address
-		all = append(all, &process{t: t, options: o})
+		all = append(all, &process{t: t, options: o, files: filesOf(o)})
 	}
 	var starts sync.WaitGroup
 	for _, p := range all {
@@ -38,12 +43,17 @@ func startCluster(t *testing.T) []*process {
 func (p *process) startWithin() {
 	stdin, toRaftd := io.Pipe()
 	fromRaftd, stdout := io.Pipe()
-	s := newServer(newLink(stdin, stdout))
+	s := newServer(newLink(stdin, stdout), p.files)
 	go s.link.serve(math.MaxUint32, s.onRequest)
 	p.link = newLink(fromRaftd, toRaftd)
 	p.begin()
 	p.node = s.node.Load()
-	p.t.Cleanup(func() { p.node.raft.Shutdown() })
+	p.t.Cleanup(func() {
+		p.node.raft.Shutdown()
+		// Pebble would end the tests if it wrote to a folder that has been deleted.
+		p.node.storage.mutex.Lock()
+		p.node.storage.close()
+	})
 }
 
 // stallDisk makes each access to the log wait, until the function that it returns is called.
@@ -54,6 +64,18 @@ func (p *process) stallDisk() func() {
 
 func (p *process) reportsStall() bool {
 	return strings.Contains(string(must(p.ask(kindStatus))), "diskProblem")
+}
+
+// untilIdle waits until the leader knows that both followers have its whole log.
+func untilIdle(t *testing.T, nodes []*process) {
+	leader := nodes[0].node
+	for _, p := range nodes[1:] {
+		until(t, "the follower is idle", func() bool {
+			next := &raft.Log{Index: leader.raft.LastIndex() + 1, Term: leader.raft.CurrentTerm()}
+			_, isIdle := leader.followers.requestFor(voterAt(p.options.ID, p.options.Address), next)
+			return isIdle
+		})
+	}
 }
 
 func commitOnAny(t *testing.T, nodes []*process, text string) {
@@ -72,8 +94,9 @@ func TestALeaderWithAStalledDiskGivesWayAndReturnsAsAFollower(t *testing.T) {
 	t.Parallel()
 	nodes := startCluster(t)
 	a := nodes[0]
+	untilIdle(t, nodes)
 	resume := a.stallDisk()
-	go a.ask(kindPropose, []byte("lost"))
+	go a.ask(kindPropose, []byte("early")) // it reaches the followers, although the leader cannot store it
 	commitOnAny(t, nodes[1:], "kept")
 	a.expect(&a.leader, "")
 	if _, err := a.ask(kindBarrier); err == nil || !a.reportsStall() {
@@ -83,7 +106,7 @@ func TestALeaderWithAStalledDiskGivesWayAndReturnsAsAFollower(t *testing.T) {
 		t.Errorf("it counts for the majority after a removal: %v", err)
 	}
 	resume()
-	a.expect(&a.state, "kept")
+	a.expect(&a.state, "earlykept")
 }
 
 func TestALeaderStepsDownIfTheDisksOfAMajorityStall(t *testing.T) {

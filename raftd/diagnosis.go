@@ -5,8 +5,6 @@ package main
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"time"
 )
@@ -38,24 +36,17 @@ func (n *node) addDiagnosis(status map[string]any) {
 	if problem := n.leaderProblem.Load(); problem != nil && *problem != "" && n.raft.Leader() == "" {
 		status["leaderProblem"] = *problem
 	}
+	n.addNetworkDiagnosis(status)
+}
+
+func (n *node) addNetworkDiagnosis(status map[string]any) {
+	if last := n.network.refusal.Load(); last != nil && time.Since(last.at) < time.Minute {
+		status["refusedPeer"] = last.reason.Error()
+	}
 	if c := n.network.certificates.Load(); c != nil {
 		status["certificateExpiresAt"] = c.expiresAt().UnixMilli()
 		if problem := c.problem(time.Now()); problem != "" {
 			status["certificateProblem"] = problem
 		}
-	}
-}
-
-// noteUnfinished records the entries that Node was applying when it ended. If the file exists, Node was still starting,
-// and has recorded the exact entry (src/fsm/host/applying/crash-tracker.ts).
-func (n *node) noteUnfinished() {
-	entries := n.machine.applying.Load()
-	if entries == nil {
-		return
-	}
-	path := filepath.Join(n.options.Dir, "applying")
-	if file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600); err == nil {
-		fmt.Fprintf(file, "%d-%d\n", entries.first, entries.last)
-		file.Close()
 	}
 }

@@ -17,12 +17,21 @@ import (
 
 const greetingBytesMax = 1 << 20
 
+// The version of what nodes send each other, including the entries. Up to memoir 0.13, a greeting had none.
+const peerProtocol = 2
+
+var errOldPeer = errors.New("it runs memoir 0.13 or earlier, which cannot be in a cluster with this version: " +
+	"stop all nodes, and then start them all with this version")
+
 // description is what a node says of itself in a greeting.
 type description struct {
-	ID      string  `json:"id"`
-	Cluster cluster `json:"cluster"`
+	Protocol int     `json:"protocol"`
+	ID       string  `json:"id"`
+	Cluster  cluster `json:"cluster"`
 	// True until the node has founded or joined a cluster.
 	IsEmpty bool `json:"isEmpty"`
+	// True until the node has migrated its log (upgrade.go).
+	IsUpgrading bool `json:"isUpgrading,omitempty"`
 	// Only in the reply. Members has addresses by id: for an empty node, those of its option bootstrap.
 	LastIndex uint64            `json:"lastIndex,omitempty"`
 	Members   map[string]string `json:"members,omitempty"`
@@ -30,9 +39,11 @@ type description struct {
 }
 
 func (w *network) describe() description {
-	isEmpty := !w.takesRaft.Load() // first, since a node stores its cluster before it takes traffic
+	// In this order, since a node stores its cluster before it takes traffic, and takes traffic before its upgrade ends.
+	isUpgrading := w.isUpgrading.Load()
+	isEmpty := !isUpgrading && !w.takesRaft.Load()
 	own, _ := w.identity.get()
-	return description{ID: w.options.ID, Cluster: own, IsEmpty: isEmpty}
+	return description{Protocol: peerProtocol, ID: w.options.ID, Cluster: own, IsEmpty: isEmpty, IsUpgrading: isUpgrading}
 }
 
 func (n *node) answerProbe(greeting []byte) ([]byte, error) {
@@ -42,10 +53,7 @@ func (n *node) answerProbe(greeting []byte) ([]byte, error) {
 	d := n.network.describe()
 	d.Members, d.IsStalled = n.options.Bootstrap, n.storage.disk.stall() != nil
 	if !d.IsEmpty {
-		d.LastIndex, d.Members = n.raft.LastIndex(), map[string]string{}
-		for _, one := range n.members() {
-			d.Members[one.ID] = one.Address
-		}
+		d.LastIndex, d.Members = n.raft.LastIndex(), addressesOf(n.members())
 	}
 	return json.Marshal(d)
 }
@@ -64,6 +72,9 @@ func (p *peer) greet() (conn net.Conn, other description, err error) {
 	}
 	if err != nil {
 		conn.Close()
+		if errors.Is(err, errOldPeer) {
+			return nil, description{}, p.network.refuseOld(other, p.address)
+		}
 		return nil, description{}, fmt.Errorf("no reply to the greeting: %w", err)
 	}
 	conn.SetDeadline(time.Time{})
@@ -73,6 +84,12 @@ func (p *peer) greet() (conn net.Conn, other description, err error) {
 func parseDescription(data []byte) (d description, err error) {
 	if json.Unmarshal(data, &d) != nil {
 		return d, errors.New("this is not raftd")
+	}
+	if d.Protocol < peerProtocol {
+		return d, errOldPeer
+	}
+	if d.Protocol > peerProtocol {
+		return d, fmt.Errorf("it runs a later memoir, with the protocol %d", d.Protocol)
 	}
 	return d, nil
 }
@@ -111,12 +128,16 @@ func answerGreeting(conn net.Conn, in *bufio.Reader, answer answerer) (other des
 	if err != nil {
 		return other, err
 	}
+	// memoir 0.13 would take any description for that of a member, and could found a cluster with this node.
+	if other, err = parseDescription(greeting.data); err != nil {
+		return other, err
+	}
 	own, err := answer(kindProbe, greeting.data)
 	if err != nil {
 		return other, err
 	}
 	conn.Write(append(headerOf(kindReply, 0, own), own...))
-	return parseDescription(greeting.data)
+	return other, nil
 }
 
 // check is like checkPeer, and also refuses another member than the intended one.
@@ -139,7 +160,7 @@ func (w *network) checkPeer(other description, address string) (context.Context,
 			return nil, err
 		}
 	}
-	hasEntered := w.takesRaft.Load()
+	hasEntered := w.isUpgrading.Load() || w.takesRaft.Load()
 	own, validity := w.identity.get()
 	if own.accepts(other.Cluster) {
 		return validity, nil
@@ -153,6 +174,10 @@ func (w *network) checkPeer(other description, address string) (context.Context,
 	}
 	err := fmt.Errorf("%s at %s belongs to %v, but %q belongs to %v", name, address, other.Cluster, w.options.ID, own)
 	return nil, w.refuse("refused a node of another cluster: stop the outdated node, or let it join with empty folders", err)
+}
+
+func (w *network) refuseOld(other description, address string) error {
+	return w.refuse("refused a node of an earlier memoir", fmt.Errorf("%q at %s: %w", other.ID, address, errOldPeer))
 }
 
 // refuse records the error for the status, logs at most once a minute, and returns it.

@@ -20,6 +20,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 )
@@ -55,6 +56,10 @@ func until(t *testing.T, what string, holds func() bool) {
 	}
 }
 
+func openTestStorage(o options) *storage {
+	return must(openStorage(vfs.Default, o, hclog.NewNullLogger()))
+}
+
 // process is a raftd whose state is the text of its entries.
 type process struct {
 	t                *testing.T
@@ -64,9 +69,11 @@ type process struct {
 	logPath          string
 	snapshots        atomic.Int32
 	refusesSnapshots atomic.Bool
+	ignoresEntries   atomic.Bool
 
 	// Set only if the node runs in the test's process.
-	node *node
+	node  *node
+	files vfs.FS
 
 	mutex                  sync.Mutex
 	state, offered, leader string
@@ -147,7 +154,7 @@ func (p *process) answer(f frame) (reply []byte, err error) {
 	defer p.mutex.Unlock()
 	switch f.kind {
 	case kindApply:
-		for rest := f.data; len(rest) > 0; {
+		for rest := f.data; len(rest) > 0 && !p.ignoresEntries.Load(); {
 			end := 20 + binary.BigEndian.Uint32(rest[16:])
 			p.state += string(rest[20:end])
 			rest = rest[end:]
@@ -221,7 +228,8 @@ func newAnsweringPeer(onRequest func(command any) error, answer answerer) *fakeP
 		if kind != kindProbe || err != nil {
 			return reply, err
 		}
-		d := must(parseDescription(reply))
+		d := description{Protocol: peerProtocol}
+		check(json.Unmarshal(reply, &d))
 		d.ID = w.options.Advertise
 		d.Members, _ = founders.Load().(map[string]string)
 		return json.Marshal(d)

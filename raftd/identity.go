@@ -11,12 +11,10 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
-	"errors"
 	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 )
 
 var keyCluster = []byte("memoir.cluster")
@@ -55,13 +53,22 @@ func loadIdentity(store raft.StableStore) (*identity, error) {
 	i := &identity{store: store}
 	i.validity, i.expire = context.WithCancel(context.Background())
 	text, err := store.Get(keyCluster)
-	if errors.Is(err, raftboltdb.ErrKeyNotFound) {
+	if err != nil && err.Error() == errNoKey.Error() {
 		return i, nil
 	}
 	if err != nil {
 		return nil, err
 	}
 	return i, json.Unmarshal(text, &i.cluster)
+}
+
+// moveTo makes later changes go to another store, which gets the current cluster.
+func (i *identity) moveTo(store raft.StableStore) error {
+	i.mutex.Lock()
+	defer i.mutex.Unlock()
+	i.store = store
+	text, _ := json.Marshal(i.cluster)
+	return store.Set(keyCluster, text)
 }
 
 func (i *identity) get() (cluster, context.Context) {

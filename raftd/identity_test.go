@@ -137,8 +137,8 @@ func TestFoundersAgreeOnOneID(t *testing.T) {
 func TestStartsNoElectionBeforeItHasTheEntryThatAdmitsIt(t *testing.T) {
 	o := optionsOf(t, 60_000)
 	start(t, o).kill() // its log has a configuration in which it is the only voter
-	s := must(openStorage(o, nil))
-	check(errors.Join(s.SetUint64(keyAdmitted, 100), s.store.Close()))
+	s := openTestStorage(o)
+	check(errors.Join(s.SetUint64(keyAdmitted, 100), s.close()))
 	o.ElectionMs = 20
 	p := start(t, o)
 	until(t, "ten timeouts have passed", func() bool { return strings.Contains(p.log(), "has not joined") })

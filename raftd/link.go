@@ -54,6 +54,7 @@ const (
 	unknown = 2 // it may have an effect, now or later
 	locked  = 3 // another process has the folder
 	invalid = 4 // an option or an argument is wrong
+	damaged = 5 // the log has lost data
 )
 
 type failure struct {
@@ -163,6 +164,11 @@ func (l *link) send(kind byte, id uint64, parts ...[]byte) {
 
 // ask sends a request and waits for its reply. A nil timeout never fires.
 func (l *link) ask(timeout <-chan time.Time, kind byte, parts ...[]byte) ([]byte, error) {
+	return l.askThen(func() {}, timeout, kind, parts...)
+}
+
+// askThen is like ask, and calls onQueued when later frames are sure to follow the request.
+func (l *link) askThen(onQueued func(), timeout <-chan time.Time, kind byte, parts ...[]byte) ([]byte, error) {
 	reply := make(chan frame, 1)
 	l.mutex.Lock()
 	l.next++
@@ -171,6 +177,7 @@ func (l *link) ask(timeout <-chan time.Time, kind byte, parts ...[]byte) ([]byte
 	l.mutex.Unlock()
 	defer l.forget(id)
 	l.send(kind, id, parts...)
+	onQueued()
 	select {
 	case f := <-reply:
 		if f.kind == kindError && len(f.data) > 0 {

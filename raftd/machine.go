@@ -17,8 +17,6 @@ const (
 	entryOverheadBytes = 256
 )
 
-type indexRange struct{ first, last uint64 }
-
 // machine is the state machine in the process at the other end of the link. Raft calls ApplyBatch, Snapshot and Restore
 // from one goroutine (runFSM in fsm.go).
 type machine struct {
@@ -30,8 +28,6 @@ type machine struct {
 	bytesSinceSnapshot atomic.Int64
 	// Is called with the newest committed entry, before Node applies it.
 	onCommitted func(*raft.Log)
-	// The entries that Node is applying; nil if there are none.
-	applying atomic.Pointer[indexRange]
 	// The index of the newest command that was sent to Node.
 	delivered atomic.Uint64
 	mutex     sync.Mutex
@@ -40,7 +36,7 @@ type machine struct {
 
 func (m *machine) Apply(entry *raft.Log) any { return m.ApplyBatch([]*raft.Log{entry})[0] }
 
-// ApplyBatch responds to each entry with a channel that is closed when Node has applied it.
+// ApplyBatch responds to each entry with a channel that is closed when it is on its way to Node.
 func (m *machine) ApplyBatch(entries []*raft.Log) []any {
 	m.onCommitted(entries[len(entries)-1])
 	bytes := 0
@@ -48,15 +44,18 @@ func (m *machine) ApplyBatch(entries []*raft.Log) []any {
 		bytes += entryOverheadBytes + len(entry.Data)
 		m.bytesSinceSnapshot.Add(int64(len(entry.Data)))
 	}
-	applied := m.backlog.add(bytes, func() {
-		for _, group := range splitBySize(entries) {
-			m.apply(group)
+	sent := make(chan struct{})
+	m.backlog.add(bytes, func() {
+		groups := splitBySize(entries)
+		for _, group := range groups[:len(groups)-1] {
+			m.apply(group, func() {})
 		}
+		m.apply(groups[len(groups)-1], func() { close(sent) })
 	})
-	return slices.Repeat([]any{applied}, len(entries))
+	return slices.Repeat([]any{(<-chan struct{})(sent)}, len(entries))
 }
 
-func (m *machine) apply(entries []*raft.Log) {
+func (m *machine) apply(entries []*raft.Log, onSent func()) {
 	var parts [][]byte
 	for _, entry := range entries {
 		if entry.Type == raft.LogCommand {
@@ -64,11 +63,11 @@ func (m *machine) apply(entries []*raft.Log) {
 			m.delivered.Store(entry.Index)
 		}
 	}
-	if len(parts) > 0 {
-		m.applying.Store(&indexRange{entries[0].Index, entries[len(entries)-1].Index})
-		defer m.applying.Store(nil)
-		m.deliver(kindApply, parts...)
+	if len(parts) == 0 {
+		onSent()
+		return
 	}
+	m.deliver(onSent, kindApply, parts...)
 }
 
 // splitBySize returns at least one group. A group has at most groupBytesMax, or a single entry.
@@ -86,8 +85,8 @@ func splitBySize(entries []*raft.Log) (groups [][]*raft.Log) {
 
 // deliver fails only if Node has gone, and then waits for the end of this process. It must not return: the entries
 // would count as applied.
-func (m *machine) deliver(kind byte, parts ...[]byte) {
-	if _, err := m.link.ask(nil, kind, parts...); err != nil {
+func (m *machine) deliver(onSent func(), kind byte, parts ...[]byte) {
+	if _, err := m.link.askThen(onSent, nil, kind, parts...); err != nil {
 		select {}
 	}
 }
@@ -107,7 +106,7 @@ func (m *machine) restore(source io.ReadCloser) <-chan struct{} {
 		defer source.Close()
 		m.setSource(source)
 		defer m.setSource(nil)
-		m.deliver(kindRestore)
+		m.deliver(func() {}, kindRestore)
 	})
 }
 

@@ -21,23 +21,20 @@ var (
 )
 
 // checkID refuses the folder of another node.
-func (n *node) checkID(isNew bool) error {
-	o := n.options
-	if id, _ := n.storage.Get(keyID); !isNew && id != nil && string(id) != o.ID {
+func checkID(o options, stored raft.StableStore) error {
+	if id, _ := stored.Get(keyID); id != nil && string(id) != o.ID {
 		return fail(invalid, "%s belongs to the node %q, not to %q", o.Dir, id, o.ID)
 	}
-	return n.storage.Set(keyID, []byte(o.ID))
+	return nil
 }
 
 // checkAddress refuses an address at which the other members would not find this node.
-func (n *node) checkAddress(isNew bool) error {
-	o := n.options
-	address, _ := n.storage.Get(keyAddress)
-	if !isNew && address != nil && string(address) != o.Advertise && len(n.members()) != 1 {
+func checkAddress(o options, stored raft.StableStore, members []member) error {
+	if address, _ := stored.Get(keyAddress); address != nil && string(address) != o.Advertise && len(members) != 1 {
 		return fail(invalid, "the cluster knows %q at %s, not at %s: keep the address, or join with an empty folder",
 			o.ID, address, o.Advertise)
 	}
-	return n.storage.Set(keyAddress, []byte(o.Advertise))
+	return nil
 }
 
 // becomeVoter tries until it succeeds. It reports a failure that lasts, at growing intervals.

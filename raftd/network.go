@@ -31,21 +31,32 @@ type network struct {
 	identity     *identity
 	refusal      atomic.Pointer[refusal] // the latest
 	takesRaft    atomic.Bool
+	isUpgrading  atomic.Bool // see upgrade.go
 	forRaft      chan net.Conn
 	peers        sync.Map // *peer by id and address
+	// Is called when a member's request for the leader arrives, and its result when the response is ready.
+	onRequest func(id string) func()
 }
 
 // answerer executes the request of a node.
 type answerer func(kind byte, data []byte) ([]byte, error)
 
-func listen(o options, i *identity, logger hclog.Logger) (w *network, err error) {
-	w = &network{options: o, identity: i, logger: logger, forRaft: make(chan net.Conn)}
+// newDialer returns a network that only makes calls.
+func newDialer(o options, i *identity, logger hclog.Logger) (*network, error) {
+	w := &network{options: o, identity: i, logger: logger, forRaft: make(chan net.Conn)}
 	if o.TLS != nil {
 		c, err := loadCertificates(*o.TLS, o.Advertise)
 		if err != nil {
 			return nil, err
 		}
 		w.certificates.Store(c)
+	}
+	return w, nil
+}
+
+func listen(o options, i *identity, logger hclog.Logger) (w *network, err error) {
+	if w, err = newDialer(o, i, logger); err != nil {
+		return nil, err
 	}
 	if w.Listener, err = net.Listen("tcp", o.Address); err != nil {
 		return nil, fail(invalid, "%v", err)
@@ -70,14 +81,16 @@ func (w *network) route(conn net.Conn, answer answerer) {
 	conn.SetDeadline(time.Now().Add(w.options.request()))
 	in := bufio.NewReader(conn)
 	other, err := answerGreeting(conn, in, answer)
+	host, _, _ := net.SplitHostPort(conn.RemoteAddr().String())
 	if err != nil {
-		if err != io.EOF && w.options.TLS != nil {
+		if errors.Is(err, errOldPeer) {
+			w.refuseOld(other, host)
+		} else if err != io.EOF && w.options.TLS != nil {
 			w.reportHandshake(conn, err)
 		}
 		conn.Close()
 		return
 	}
-	host, _, _ := net.SplitHostPort(conn.RemoteAddr().String())
 	validity, err := w.checkPeer(other, host)
 	if err != nil {
 		conn.Close()
@@ -92,6 +105,9 @@ func (w *network) route(conn net.Conn, answer answerer) {
 		l := w.newLink(peekedConn{conn, in})
 		l.serve(requestBytesMax, func(f frame) {
 			go func() {
+				if f.kind == kindRequest && w.onRequest != nil && w.takesRaft.Load() {
+					defer w.onRequest(other.ID)()
+				}
 				data, err := answer(f.kind, f.data)
 				if len(data) > requestBytesMax {
 					err = fail(unknown, "the response has more than %d bytes", requestBytesMax)

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 )
@@ -32,6 +33,9 @@ func (o options) request() time.Duration  { return time.Duration(o.RequestMs) * 
 // or than building an index.
 func (o options) silence() time.Duration { return max(5*o.election(), 5*time.Second) }
 
+// lockTimeout is long enough for the raftd of a process that has just ended to hand over its leadership.
+func (o options) lockTimeout() time.Duration { return 3 * o.election() }
+
 // The polling interval for changes that Raft does not announce.
 const pollPause = 20 * time.Millisecond
 
@@ -40,6 +44,7 @@ const groupMax = 512
 
 type node struct {
 	options   options
+	files     vfs.FS
 	logger    hclog.Logger
 	machine   *machine
 	storage   *storage
@@ -47,6 +52,8 @@ type node struct {
 	followers *followers
 	quorum    *quorum
 	raft      *raft.Raft
+	// Set if the log was in Bolt at the start. While isUpgrading is true, the node has neither storage nor Raft.
+	upgrade *upgrade
 	// The committed entries up to this index are in the machine's backlog.
 	queued      *watermark
 	lastBarrier atomic.Pointer[committedBarrier]
@@ -62,44 +69,104 @@ type node struct {
 	leaderProblem atomic.Pointer[string]
 }
 
-func startNode(text []byte, m *machine) (n *node, err error) {
-	n = &node{machine: m, queued: newWatermark()}
-	if err = json.Unmarshal(text, &n.options); err != nil {
+func startNode(text []byte, m *machine, files vfs.FS) (*node, error) {
+	n := &node{machine: m, files: files, queued: newWatermark()}
+	if err := json.Unmarshal(text, &n.options); err != nil {
 		return nil, err
 	}
+	n.logger = newLogger(n.options.ID)
+	if err := n.startByFolder(); err != nil {
+		return nil, err
+	}
+	return n, nil
+}
+
+// startByFolder changes nothing in the folder while the node may belong to a running cluster of memoir 0.13.
+func (n *node) startByFolder() error {
+	size, err := logFileBytes(n.files, n.options.Dir)
+	if err != nil {
+		return failure{invalid, err}
+	}
+	isNew := size == 0
+	if size >= boltBytesMin {
+		u, err := readUpgrade(n.options)
+		if err != nil {
+			return err
+		}
+		if isNew = u.isNew; !isNew {
+			return n.startUpgrade(u)
+		}
+		u.log.Close()
+	}
+	if isNew {
+		if err := n.refuseOldCluster(); err != nil {
+			return err
+		}
+	}
+	return n.start()
+}
+
+func (n *node) isUpgrading() bool { return n.network.isUpgrading.Load() }
+
+func (n *node) listen(stored raft.StableStore) error {
+	identity, err := loadIdentity(stored)
+	if err != nil {
+		return err
+	}
+	if n.network, err = listen(n.options, identity, n.logger); err != nil {
+		return err
+	}
+	n.network.onRequest = func(id string) func() { return n.followers.onRequest(raft.ServerID(id)) }
+	return nil
+}
+
+// open opens the folder and the port. A node that has waited for its upgrade has the port already.
+func (n *node) open() (isNew bool, err error) {
 	o := n.options
-	n.logger = newLogger(o.ID)
-	if n.storage, err = openStorage(o, n.logger); err != nil {
-		return nil, err
+	if n.storage, err = openStorage(n.files, o, n.logger); err != nil {
+		return false, err
 	}
-	identity, err := loadIdentity(n.storage)
+	if n.upgrade == nil {
+		err = n.listen(n.storage)
+	} else {
+		err = n.network.identity.moveTo(n.storage)
+	}
 	if err != nil {
-		return nil, err
+		return false, err
 	}
-	if n.network, err = listen(o, identity, n.logger); err != nil {
-		return nil, err
+	switch isNew, err = n.storage.isNew(); {
+	case err != nil:
+	case !isNew:
+		err = checkID(o, n.storage)
+	case len(o.Bootstrap) == 0 && len(o.Join) == 0:
+		err = fail(invalid, "%s has no state: set bootstrap to found a cluster, or join to join one", o.Dir)
+	case len(o.Bootstrap) > 0 && o.Bootstrap[o.ID] != o.Advertise:
+		err = fail(invalid, "bootstrap must have %s for %q", o.Advertise, o.ID)
 	}
-	isNew, err := n.storage.isNew()
 	if err != nil {
-		return nil, err
+		return false, err
 	}
-	if isNew && len(o.Bootstrap) == 0 && len(o.Join) == 0 {
-		return nil, fail(invalid, "%s has no state: set bootstrap to found a cluster, or join to join one", o.Dir)
+	return isNew, n.storage.Set(keyID, []byte(o.ID))
+}
+
+func (n *node) start() error {
+	isNew, err := n.open()
+	if err != nil {
+		return err
 	}
-	if isNew && len(o.Bootstrap) > 0 && o.Bootstrap[o.ID] != o.Advertise {
-		return nil, fail(invalid, "bootstrap must have %s for %q", o.Advertise, o.ID)
+	if err := n.startRaft(); err != nil {
+		return err
 	}
-	if err = n.checkID(isNew); err != nil {
-		return nil, err
+	if err := checkAddress(n.options, n.storage, n.members()); err != nil && !isNew {
+		return err
 	}
-	if err = n.startRaft(); err != nil {
-		return nil, err
-	}
-	if err = n.checkAddress(isNew); err != nil {
-		return nil, err
+	if err := n.storage.Set(keyAddress, []byte(n.options.Advertise)); err != nil {
+		return err
 	}
 	n.network.takesRaft.Store(!isNew)
-	go n.network.serve(n.answerPeer)
+	if wasServing := n.network.isUpgrading.Swap(false); !wasServing {
+		go n.network.serve(n.answerPeer)
+	}
 	go n.announceLeaders()
 	go n.watchMachine()
 	go n.snapshotRegularly()
@@ -109,7 +176,7 @@ func startNode(text []byte, m *machine) (n *node, err error) {
 	}()
 	go n.agreeOnID()
 	go n.explainMissingLeader()
-	return n, nil
+	return nil
 }
 
 func (n *node) startRaft() (err error) {
@@ -145,12 +212,22 @@ type member struct {
 }
 
 // members returns the newest configuration, committed or not. It does not wait for Raft (GetConfiguration in api.go).
-func (n *node) members() []member {
+func (n *node) members() []member { return membersIn(n.raft.GetConfiguration().Configuration()) }
+
+func membersIn(configuration raft.Configuration) []member {
 	members := []member{}
-	for _, server := range n.raft.GetConfiguration().Configuration().Servers {
+	for _, server := range configuration.Servers {
 		members = append(members, member{string(server.ID), string(server.Address), server.Suffrage == raft.Voter})
 	}
 	return members
+}
+
+func addressesOf(members []member) map[string]string {
+	addresses := map[string]string{}
+	for _, one := range members {
+		addresses[one.ID] = one.Address
+	}
+	return addresses
 }
 
 func (n *node) otherMembers() []member { return without(n.members(), n.options.ID) }
@@ -175,6 +252,9 @@ func (n *node) member(id string) (member, bool) {
 }
 
 func (n *node) status() map[string]any {
+	if n.isUpgrading() {
+		return n.statusWhileUpgrading()
+	}
 	stats := n.raft.Stats()
 	status := map[string]any{"state": stats["state"], "members": n.members(), "pid": os.Getpid()}
 	for name, stat := range map[string]string{
@@ -182,7 +262,7 @@ func (n *node) status() map[string]any {
 	} {
 		status[name], _ = strconv.ParseUint(stats[stat], 10, 64)
 	}
-	status["firstIndex"] = n.storage.firstIndex.Load()
+	status["firstIndex"], _ = n.storage.FirstIndex()
 	status["lastIndex"] = n.raft.LastIndex()
 	if leader := n.workingLeaderAt(n.raft.Leader()); leader != "" {
 		status["leader"] = leader
@@ -192,9 +272,6 @@ func (n *node) status() map[string]any {
 	}
 	if id := n.clusterID(); id != "" {
 		status["clusterId"] = id
-	}
-	if last := n.network.refusal.Load(); last != nil && time.Since(last.at) < time.Minute {
-		status["refusedPeer"] = last.reason.Error()
 	}
 	if err := n.storage.disk.stall(); err != nil {
 		status["diskProblem"] = err.Error()

@@ -6,6 +6,7 @@ package main
 
 import (
 	"crypto/tls"
+	"errors"
 	"net"
 	"sync"
 	"time"
@@ -35,6 +36,9 @@ func (p *peer) patience() time.Duration { return max(p.network.options.election(
 // connect opens a connection to a node of this cluster. The keepalive does not close it.
 func (p *peer) connect() (net.Conn, error) {
 	conn, other, err := p.greet()
+	if errors.Is(err, errOldPeer) {
+		return nil, unreachable{err}
+	}
 	if err != nil {
 		return nil, err
 	}

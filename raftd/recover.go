@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 )
@@ -33,18 +34,15 @@ func recoverFolder(text []byte) ([]byte, error) {
 		return nil, failure{invalid, err}
 	}
 	path := filepath.Join(request.Dir, logFileName)
-	before, err := os.Stat(path)
-	if err != nil {
+	if _, err := os.Stat(path); err != nil {
 		return nil, fail(invalid, "%s is not the Raft folder of a node: %v", request.Dir, err)
 	}
 	logger := hclog.New(&hclog.LoggerOptions{Level: hclog.Error})
-	s, err := openStorage(options{Dir: request.Dir, ElectionMs: 1000}, logger)
+	s, err := openStorage(vfs.Default, options{Dir: request.Dir, ElectionMs: 1000}, logger)
 	if err == nil {
-		defer s.store.Close()
+		defer s.close()
 	}
-	// A running node that rewrites its file releases the lock on the old one.
-	after, _ := os.Stat(path)
-	if known, _ := err.(failure); known.code == locked || !os.SameFile(before, after) {
+	if known, _ := err.(failure); known.code == locked {
 		return nil, fail(locked, "a node is running on %s: stop it first", request.Dir)
 	}
 	if err != nil {
@@ -90,7 +88,7 @@ func (s *storage) recover(request recoveryRequest) (*recovery, error) {
 		func() error { return s.Set(keyAddress, []byte(result.Address)) },
 		func() error { return s.SetUint64(keyAdmitted, 0) },
 		func() error { return s.DeleteRange(end.Index+1, math.MaxUint64) },
-		func() error { return s.logFile.StoreLogs(entries) },
+		func() error { return s.logStore.StoreLogs(entries) },
 	} {
 		if err := step(); err != nil {
 			return nil, err
@@ -115,13 +113,21 @@ func (s *storage) findEnd() (end raft.SnapshotMeta, err error) {
 		if err := s.GetLog(end.Index+1, &entry); err != nil {
 			return end, fail(invalid, "cannot read entry %d of Raft's log: %v", end.Index+1, err)
 		}
-		if entry.Term < end.Term {
+		if !extend(&end, &entry) {
 			break
-		}
-		end.Index, end.Term = entry.Index, entry.Term
-		if entry.Type == raft.LogConfiguration {
-			end.Configuration = raft.DecodeConfiguration(entry.Data)
 		}
 	}
 	return end, err
+}
+
+// extend moves the end of a log to the entry after it, unless that has an earlier term.
+func extend(end *raft.SnapshotMeta, entry *raft.Log) bool {
+	if entry.Term < end.Term {
+		return false
+	}
+	end.Index, end.Term = entry.Index, entry.Term
+	if entry.Type == raft.LogConfiguration {
+		end.Configuration = raft.DecodeConfiguration(entry.Data)
+	}
+	return true
 }

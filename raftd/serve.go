@@ -5,19 +5,22 @@ import (
 	"encoding/json"
 	"sync/atomic"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 )
 
 // server executes the requests of Node.
 type server struct {
 	link      *link
+	files     vfs.FS
 	machine   *machine
 	node      atomic.Pointer[node] // nil until it has started
 	proposals *queue[frame]
 }
 
-func newServer(l *link) *server {
-	s := &server{link: l, machine: &machine{link: l, backlog: newBacklog(l.closed)}, proposals: newQueue[frame]()}
+func newServer(l *link, files vfs.FS) *server {
+	s := &server{link: l, files: files, proposals: newQueue[frame]()}
+	s.machine = &machine{link: l, backlog: newBacklog(l.closed)}
 	go s.proposals.drain(l.closed, s.propose)
 	return s
 }
@@ -34,10 +37,18 @@ func (s *server) onRequest(f frame) {
 }
 
 // propose passes entries to Raft in order. It syncs those that wait together as one group (leaderLoop in raft.go).
+// The reply follows the entry's apply request, usually in the same write, and does not wait for Node to answer that.
 func (s *server) propose(frames []frame) {
+	n := s.node.Load()
+	if len(frames) > 0 && n.isUpgrading() {
+		for _, f := range frames {
+			s.link.reply(f.id, nil, errUpgrading)
+		}
+		return
+	}
 	futures := make([]raft.ApplyFuture, len(frames))
 	for i, f := range frames {
-		futures[i] = s.node.Load().raft.Apply(f.data, 0)
+		futures[i] = n.raft.Apply(f.data, 0)
 	}
 	go func() {
 		for i, future := range futures {
@@ -54,19 +65,26 @@ func (s *server) execute(f frame) ([]byte, error) {
 	n := s.node.Load()
 	switch f.kind {
 	case kindStart:
-		n, err := startNode(f.data, s.machine)
+		n, err := startNode(f.data, s.machine, s.files)
 		s.node.Store(n)
 		return nil, err
 	case kindRecover:
 		return recoverFolder(f.data)
 	case kindRead:
 		return s.machine.nextChunk()
-	case kindBarrier:
-		return nil, n.readBarrier()
-	case kindStatus:
-		return json.Marshal(n.status())
 	case kindRenewTLS:
 		return nil, n.network.renewCertificates(f.data)
+	case kindStatus:
+		return json.Marshal(n.status())
+	case kindTransfer:
+		return nil, n.transferLeadership()
+	}
+	if n.isUpgrading() {
+		return nil, errUpgrading
+	}
+	switch f.kind {
+	case kindBarrier:
+		return nil, n.readBarrier()
 	case kindCompact:
 		return nil, n.compact(binary.BigEndian.Uint64(f.data))
 	case kindReplace:
@@ -74,8 +92,6 @@ func (s *server) execute(f frame) ([]byte, error) {
 		return nil, n.replaceState(&snapshot{link: s.link, handle: f.data[:8]}, index, int64(size))
 	case kindRemove:
 		return nil, n.askToRemove(f.data)
-	case kindTransfer:
-		return nil, n.transferLeadership()
 	default:
 		return n.askLeader(f.kind, f.data)
 	}

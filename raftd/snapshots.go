@@ -10,6 +10,10 @@ import (
 
 const snapshotPauseMax = 10 * time.Minute
 
+// An entry can have megabytes, so this size limits the log, too: both the entries that make a snapshot due, and those
+// that stay after one.
+const tailBytesMax = 64 << 20
+
 // snapshotRegularly takes the place of Raft's timer, which would ask a halted node again at every tick.
 func (n *node) snapshotRegularly() {
 	for pause := n.options.election(); ; {
@@ -17,7 +21,9 @@ func (n *node) snapshotRegularly() {
 		var err error
 		n.snapshotting.Lock()
 		if n.isSnapshotDue() {
-			err = n.takeSnapshot() // Raft logs a warning
+			if err = n.takeSnapshot(); err == nil { // Raft logs a warning
+				err = n.storage.limitTail(tailBytesMax)
+			}
 		}
 		n.snapshotting.Unlock()
 		if err != nil && pause >= transientFor {
@@ -38,8 +44,10 @@ func (n *node) isSnapshotDue() bool {
 		last = *snapshots[0]
 	}
 	interval := n.options.SnapshotEvery
-	if n.machine.bytesSinceSnapshot.Load() < last.Size {
+	if bytes := n.machine.bytesSinceSnapshot.Load(); bytes < last.Size {
 		interval = max(interval, n.options.SnapshotEveryMax)
+	} else if bytes >= tailBytesMax {
+		interval = 1
 	}
 	return n.raft.AppliedIndex() >= last.Index+interval
 }

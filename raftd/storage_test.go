@@ -1,51 +1,18 @@
 package main
 
 import (
-	"bytes"
 	"io"
 	"os"
 	"path/filepath"
 	"testing"
 	"time"
 
-	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
-	bolt "go.etcd.io/bbolt"
 )
 
-// renameClosed refuses a file that Bolt has open, which shows in its lock.
-func renameClosed(from, to string) error {
-	for _, path := range []string{from, to} {
-		db, err := bolt.Open(path, 0o600, &bolt.Options{Timeout: time.Millisecond})
-		if err != nil {
-			return err
-		}
-		db.Close()
-	}
-	return os.Rename(from, to)
-}
-
-func TestDeletingRemovesTheBytesAndRenamesOnlyClosedFiles(t *testing.T) {
-	rename = renameClosed
-	defer func() { rename = os.Rename }()
-	s := must(openStorage(optionsOf(t, 100), hclog.NewNullLogger()))
-	defer func() { s.store.Close() }()
-	secret := []byte("secret")
-	check(s.StoreLogs([]*raft.Log{{Index: 1, Data: bytes.Repeat(secret, 10_000)}, {Index: 2, Data: []byte("kept")}}))
-	check(s.SetUint64(keyTerm, 7))
-	check(s.deleteUpTo(1))
-	if bytes.Contains(must(os.ReadFile(s.path)), secret) {
-		t.Error("the file still has the deleted entry")
-	}
-	var kept raft.Log
-	if check(s.GetLog(2, &kept)); string(kept.Data) != "kept" || must(s.GetUint64(keyTerm)) != 7 {
-		t.Error("the later entry or the term is lost")
-	}
-}
-
 func TestReadsNoDeletedEntryFromTheCache(t *testing.T) {
-	s := must(openStorage(optionsOf(t, 100), hclog.NewNullLogger()))
-	defer s.store.Close()
+	s := openTestStorage(optionsOf(t, 100))
+	defer s.close()
 	check(s.StoreLogs(request(0, 0, 0, 1, 1).Entries))
 	check(s.DeleteRange(2, 2))
 	if err := s.GetLog(2, &raft.Log{}); err != raft.ErrLogNotFound {
@@ -54,8 +21,8 @@ func TestReadsNoDeletedEntryFromTheCache(t *testing.T) {
 }
 
 func TestCachesALargeEntryWhileItIsTheLastOne(t *testing.T) {
-	s := must(openStorage(optionsOf(t, 100), hclog.NewNullLogger()))
-	defer s.store.Close()
+	s := openTestStorage(optionsOf(t, 100))
+	defer s.close()
 	large := make([]byte, cachedBytesMax+1)
 	isCached := func(index uint64) bool {
 		var entry raft.Log
@@ -99,6 +66,20 @@ func TestEndsIfItCannotWriteItsLog(t *testing.T) {
 	large.Entries[0].Data = make([]byte, 2<<20)
 	s.accepts(2, large)
 	s.expectEnd("cannot write to the log")
+}
+
+func TestLimitsTheLogInBytes(t *testing.T) {
+	p := startLeader(t, optionsOf(t, 100))
+	p.ignoresEntries.Store(true)
+	entry := make([]byte, groupBytesMax)
+	const entriesMax = tailBytesMax / groupBytesMax
+	for range 3 * entriesMax {
+		must(p.ask(kindPropose, entry))
+	}
+	until(t, "it has deleted entries", func() bool { return p.status().FirstIndex > entriesMax/2 })
+	if s := p.status(); s.LastIndex-s.FirstIndex < entriesMax-2 {
+		t.Errorf("it keeps too few entries for its followers: %+v", s)
+	}
 }
 
 func TestAsksAHaltedMachineForSnapshotsAtGrowingIntervals(t *testing.T) {

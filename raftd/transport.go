@@ -23,6 +23,8 @@ type transport struct {
 	raft      atomic.Pointer[raft.Raft] // nil until it has started
 	// The ids of the followers to which a request with entries keeps failing.
 	stuck sync.Map
+	// The *earlyRequest to each follower that Raft has not asked for yet, by id.
+	early sync.Map
 }
 
 // Idle connections kept for each peer: for entries, heartbeats, commits and reads.
@@ -36,6 +38,7 @@ func newTransport(w *network, s *storage) *transport {
 		Stream: w, Logger: raftLogger{w.logger}, MaxPool: poolSize, MaxRPCsInFlight: 1,
 	})
 	t.followers = newFollowers(t.memberTransport, s)
+	s.beforeStore = t.sendEarly
 	go t.receive()
 	return t
 }
@@ -48,20 +51,24 @@ func (t *transport) AppendEntries(
 	id raft.ServerID, address raft.ServerAddress, request *raft.AppendEntriesRequest, response *raft.AppendEntriesResponse,
 ) error {
 	if isHeartbeat(request) {
-		return t.deliver(id, address, request, response)
+		return t.deliver(id, address, request, response, nil)
 	}
-	part := *request
-	for _, entries := range splitBySize(request.Entries) {
-		part.Entries = entries
-		next := after(part)
-		part.LeaderCommitIndex = min(request.LeaderCommitIndex, next.PrevLogEntry)
-		if err := t.deliver(id, address, &part, response); err != nil || !response.Success {
+	part, rest := *request, request.Entries
+	for early := t.takeEarly(id, address, request); ; early = nil {
+		if early != nil {
+			part = early.request
+		} else {
+			part.Entries = splitBySize(rest)[0]
+			part.LeaderCommitIndex = t.followers.commitFor(id, min(request.LeaderCommitIndex, after(part).PrevLogEntry))
+		}
+		if err := t.deliver(id, address, &part, response, early); err != nil || !response.Success {
 			return err
 		}
 		t.followers.onAccepted(id, address, part)
-		part = next
+		if rest, part = rest[len(part.Entries):], after(part); len(rest) == 0 {
+			return nil
+		}
 	}
-	return nil
 }
 
 // isHeartbeat has the condition of handleCommand in net_transport.go.
@@ -85,11 +92,13 @@ func after(request raft.AppendEntriesRequest) raft.AppendEntriesRequest {
 }
 
 // deliver repeats a request until the follower answers, or this node is no longer its leader. If Raft saw the failures,
-// it would pause for up to 10 s between attempts (replicateTo in replication.go).
+// it would pause for up to 10 s between attempts (replicateTo in replication.go). If the request was sent early, that
+// is the first attempt.
 //
 // Safety: Raft tolerates requests that are delayed or duplicated, and it gets only the follower's own response.
 func (t *transport) deliver(
 	id raft.ServerID, address raft.ServerAddress, request *raft.AppendEntriesRequest, response *raft.AppendEntriesResponse,
+	early *earlyRequest,
 ) error {
 	begin := time.Now()
 	if !isHeartbeat(request) {
@@ -97,9 +106,12 @@ func (t *transport) deliver(
 	}
 	for reportAt := begin; ; time.Sleep(t.retryPause()) {
 		err := t.checkProgress(id, request)
-		if err == nil {
+		if err == nil && early != nil {
+			err = early.await(response)
+		} else if err == nil {
 			err = t.memberTransport.AppendEntries(id, address, request, response)
 		}
+		early = nil
 		if err == nil || !t.leads(id, address, request.Term) {
 			return err
 		}
@@ -155,7 +167,7 @@ func (t *transport) InstallSnapshot(
 	err := t.memberTransport.InstallSnapshot(id, address, request, response, data)
 	if err != nil && t.leads(id, address, request.Term) {
 		data.(io.Closer).Close() // the snapshot may have to be deleted meanwhile
-		t.deliver(id, address, heartbeatOf(t.network.options, request.Term), &raft.AppendEntriesResponse{})
+		t.deliver(id, address, heartbeatOf(t.network.options, request.Term), &raft.AppendEntriesResponse{}, nil)
 	}
 	return err
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"encoding/json"
 	"errors"
 	"io"
 	"net"
@@ -95,7 +96,7 @@ func TestClosesConnectionsToASilentPeer(t *testing.T) {
 		if len(greeting) == 0 {
 			<-t.Context().Done()
 		}
-		return []byte("{}"), nil
+		return json.Marshal(silent.describe())
 	})
 	w.options.ElectionMs = 1000
 	conn := must(w.peer(silent.options.Advertise).dial())

@@ -4,7 +4,7 @@ import { MemoirError, messageOf, platform, type ErrorCode } from '../../core/fac
 import { frameOf, FrameReader, Kind, type Frame } from './frames.js';
 
 /** Error codes, indexed by the first byte of raftd's error reply. */
-const CODES: readonly ErrorCode[] = ['Defect', 'LogRefused', 'OutcomeUnknown', 'LogLocked', 'OptionInvalid'];
+const CODES: readonly ErrorCode[] = ['Defect', 'LogRefused', 'OutcomeUnknown', 'LogLocked', 'OptionInvalid', 'Damaged'];
 
 /** Answers a request of raftd. Requests run concurrently. */
 export type Responder = (kind: number, data: Buffer) => Promise<Uint8Array | void>;

@@ -51,9 +51,12 @@ export interface RaftOptions {
    * `binary`. To build into a file, pass `--out FILE`, and for another system also `--target linux/arm64`.
    */
   readonly binary?: string;
-  /** Entries between snapshots. Default: 8,192 to 65,536, by the size of the last snapshot. */
+  /**
+   * Entries between snapshots. A snapshot is also taken once they have 64 MiB, and at least the size of the last one.
+   * Default: 8,192 to 65,536, by the size of the last snapshot.
+   */
   readonly snapshotEvery?: number;
-  /** Entries that stay in the log after a snapshot, for followers that lag. Default: 10,240. */
+  /** Entries that stay in the log after a snapshot, for followers that lag, up to about 64 MiB. Default: 10,240. */
   readonly entriesKept?: number;
   /**
    * How long a leader can be silent before an election, in ms. If the process or the disk of a leader hangs for five
@@ -68,10 +71,7 @@ export interface RaftOptions {
 }
 
 const NUMBERS = { snapshotEvery: 8192, entriesKept: 10_240, electionMs: 1000, requestMs: 30_000 } as const;
-/**
- * The most entries between snapshots by default. Bolt deletes them in one transaction, which delays writes, and then
- * lists their free pages in every commit.
- */
+/** The most entries between snapshots by default. A start applies them again. */
 const SNAPSHOT_EVERY_MAX = 65_536;
 const MILLISECONDS_MIN = 10;
 const NUMBER_MAX = 2 ** 31 - 1;

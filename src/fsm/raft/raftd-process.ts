@@ -10,7 +10,7 @@ import { promisify } from 'node:util';
 import { MemoirError, messageOf, show } from '../../core/facade.js';
 
 /** What raftd prints without arguments. raftd/main.go has the same text. */
-const PROTOCOL = 'memoir-raftd 1';
+const PROTOCOL = 'memoir-raftd 2';
 const BUILD = 'npx --no-install memoir-raftd build';
 const CHECK_MS_MAX = 30_000;
 /** The line with which raftd ends itself: by `fatal` in raftd/logging.go, or by Go's runtime (runtime/panic.go). */
