@@ -21,8 +21,10 @@ func (f *logFolder) openPebble(path string, isReadOnly bool) (*pebble.DB, error)
 		FS: f.files, Logger: logger, ReadOnly: isReadOnly,
 		// A journal of this format records how far it was synced, which reveals most damage (record/record.go).
 		FormatMajorVersion: pebble.FormatWALSyncChunks,
+		// A small table is flushed with a short pause. Journals are also reused sooner, and then sync no metadata.
+		MemTableSize: 2 << 20,
 		// With the default of 2, an append waits whenever the previous table is still being written.
-		MemTableStopWritesThreshold: 6,
+		MemTableStopWritesThreshold: 16,
 		// An idle node frees the space of deleted entries, too.
 		FlushDelayDeleteRange: 10 * time.Second,
 	}
