@@ -12,6 +12,9 @@ const GO_MINOR = Number(/^go 1\.(\d+)/m.exec(readFileSync(join(source, 'go.mod')
 const NEEDS = `raftd needs Go 1.${GO_MINOR} or later, from https://go.dev/dl/
 To use a prebuilt raftd instead, install both tarballs of a release of memoir.`;
 
+/** Builds in place of a later Go. Raise it together with the line `go` of go.mod. */
+const TOOLCHAIN = 'go1.27.5';
+
 const USAGE = `usage: memoir-raftd build [--out FILE] [--target OS/ARCH] [--unless-prebuilt]
 
 Builds raftd for memoir/raft, from pinned Go modules. ${NEEDS}
@@ -47,11 +50,30 @@ function environmentFor({ out, target }) {
   return { ...env, GOOS, GOARCH };
 }
 
-/** Asks in the module's folder, where Go can switch to a newer toolchain (https://go.dev/doc/toolchain). */
+/** Asks in the module's folder, where Go can switch to another toolchain (https://go.dev/doc/toolchain). */
+function askVersion(env) {
+  return spawnSync('go', ['version'], { cwd: source, env, encoding: 'utf8' });
+}
+
+/** Returns the minor version of Go. */
 function checkGo(env) {
-  const { error, status, stdout, stderr } = spawnSync('go', ['version'], { cwd: source, env, encoding: 'utf8' });
+  const { error, status, stdout, stderr } = askVersion(env);
   if (status !== 0) exit(`cannot run go: ${error?.message ?? stderr.trim()}\n${NEEDS}`);
-  if (Number(/go1\.(\d+)/.exec(stdout)?.[1]) < GO_MINOR) exit(`found ${stdout.trim()}\n${NEEDS}`);
+  const minor = Number(/go1\.(\d+)/.exec(stdout)?.[1]);
+  if (minor < GO_MINOR) exit(`found ${stdout.trim()}\n${NEEDS}`);
+  return minor;
+}
+
+/**
+ * Pebble needs cockroachdb/swiss, which reads internals of Go's runtime, and refuses a later Go unless it gets a tag
+ * (see its runtime_go1.20.go). So a later Go downloads the tested one, like a module, unless GOTOOLCHAIN forbids that.
+ */
+function toolchainFor(env) {
+  if (!(checkGo(env) > GO_MINOR)) return { env, flags: [] };
+  const pinned = { GOTOOLCHAIN: TOOLCHAIN, ...env };
+  if (askVersion(pinned).stdout.includes(`go1.${GO_MINOR}.`)) return { env: pinned, flags: [] };
+  console.error(`cannot switch to ${TOOLCHAIN}, so this builds with a later Go, with which raftd is not tested`);
+  return { env, flags: ['-tags=untested_go_version'] };
 }
 
 /** `hashicorpRaft` checks the package's file before it runs it. */
@@ -66,10 +88,9 @@ function hasPrebuilt() {
 
 const values = parse();
 if (values['unless-prebuilt'] && hasPrebuilt()) exit('a prebuilt raftd is installed', 0);
-const env = environmentFor(values);
+const { env, flags } = toolchainFor(environmentFor(values));
 const out = resolve(values.out ?? join(source, 'bin', process.platform === 'win32' ? 'raftd.exe' : 'raftd'));
-checkGo(env);
-const args = ['build', '-mod=readonly', '-buildvcs=false', '-trimpath', '-o', out, '.'];
+const args = ['build', '-mod=readonly', '-buildvcs=false', '-trimpath', ...flags, '-o', out, '.'];
 const { status } = spawnSync('go', args, { cwd: source, env, stdio: 'inherit' });
 if (status === 0) console.log(`built ${out}`);
 process.exitCode = status ?? 1;

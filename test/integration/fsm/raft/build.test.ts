@@ -34,3 +34,14 @@ it("refuses to overwrite the host's raftd with one cross-compiled by --target", 
 it('builds with --unless-prebuilt if no prebuilt raftd is installed', () => {
   expect(build('1.27.0', '--unless-prebuilt').stdout).toContain('build -mod=readonly');
 });
+
+it('lets a later Go switch to the tested one', () => {
+  const { stdout, stderr } = build('$(v=${GOTOOLCHAIN:-go1.28.0}; echo ${v#go})');
+  expect([stdout, stderr]).toEqual([expect.stringMatching(/^go1\.27\.\d+ .* build .* -trimpath -o /), '']);
+});
+
+it('builds with a later Go that cannot switch, and says so', () => {
+  const { stdout, stderr } = build('1.28.0');
+  expect(stdout).toMatch(/^go1\.28\.0 .* build .* -tags=untested_go_version /);
+  expect(stderr).toContain('not tested');
+});
