@@ -50,7 +50,9 @@ func (t *transport) sendEarly(entries []*raft.Log) {
 
 // takeEarly returns the early request with which one of Raft's begins; nil if there is none. Any request that Raft has
 // made after the sync uses it up, so its response never counts for a member that has been replaced meanwhile.
-func (t *transport) takeEarly(id raft.ServerID, to raft.ServerAddress, request *raft.AppendEntriesRequest) *earlyRequest {
+func (t *transport) takeEarly(
+	id raft.ServerID, to raft.ServerAddress, request *raft.AppendEntriesRequest,
+) *earlyRequest {
 	found, _ := t.early.Load(id)
 	early, _ := found.(*earlyRequest)
 	if early == nil {
@@ -62,10 +64,20 @@ func (t *transport) takeEarly(id raft.ServerID, to raft.ServerAddress, request *
 		return nil
 	}
 	t.early.CompareAndDelete(id, early)
-	if !isAtSamePlace || len(request.Entries) < len(early.request.Entries) {
+	if !isAtSamePlace || len(request.Entries) < len(early.request.Entries) || early.hasFailed() {
 		return nil
 	}
 	return early
+}
+
+// hasFailed does not wait. In place of a failed request, Raft's own is sent, which has the current commit index.
+func (e *earlyRequest) hasFailed() bool {
+	select {
+	case <-e.done:
+		return e.err != nil
+	default:
+		return false
+	}
 }
 
 func (e *earlyRequest) await(response *raft.AppendEntriesResponse) error {

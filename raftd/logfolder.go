@@ -157,7 +157,8 @@ func (f *logFolder) replacePointer(generation, writes uint64) error {
 		return err
 	}
 	f.hasBolt, f.generation, f.writes = false, generation, writes
-	return f.sync()
+	// After a failure here, nobody knows which log the next start opens, so neither may get another write.
+	return haltUnlessWritten(f.logger, f.sync())
 }
 
 func (f *logFolder) sync() error {

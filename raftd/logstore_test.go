@@ -86,7 +86,8 @@ func TestDeletingRemovesTheBytesFromTablesAndJournals(t *testing.T) {
 	for i := range uint64(200) {
 		check(s.StoreLog(&raft.Log{Index: i + 1, Data: bytes.Repeat(secret, 10_000)}))
 	}
-	if paths := fmt.Sprint(filesWith(o.Dir, secret)); !strings.Contains(paths, ".sst") || !strings.Contains(paths, ".log") {
+	paths := fmt.Sprint(filesWith(o.Dir, secret))
+	if !strings.Contains(paths, ".sst") || !strings.Contains(paths, ".log") {
 		t.Fatalf("the entries are only in %s", paths)
 	}
 	large := bytes.Repeat([]byte("kept"), requestBytesMax/4)

@@ -76,7 +76,8 @@ type haltingFS struct {
 
 func haltUnlessWritten(logger hclog.Logger, err error) error {
 	if err != nil {
-		fatal(logger, "cannot write to the log: "+err.Error()+". Make room on the disk or repair it, and restart this node")
+		const remedy = "Make room on the disk or repair it, and restart this node"
+		fatal(logger, fmt.Sprintf("cannot write to the log: %v. %s", err, remedy))
 	}
 	return nil
 }

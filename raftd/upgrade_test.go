@@ -91,7 +91,8 @@ func TestLeavesADamagedBoltFileAsItIs(t *testing.T) {
 		path := filepath.Join(dir, logFileName)
 		edit(path, damage)
 		before := must(os.ReadFile(path))
-		if _, err := openQuietly(vfs.Default, dir); codeOf(err) != damaged || !bytes.Equal(must(os.ReadFile(path)), before) {
+		_, err := openQuietly(vfs.Default, dir)
+		if codeOf(err) != damaged || !bytes.Equal(must(os.ReadFile(path)), before) {
 			t.Errorf("got %v", err)
 		}
 	}

@@ -54,7 +54,7 @@ it('erases a row, and deletes the history, from the folders of all nodes, and fr
     await until(() => expect(filesWith('a secret', join(cluster.folder, id, 'raft/snapshots'))).not.toEqual([]));
 
   expect(filesWith(ADDRESS, cluster.folder)).toEqual(
-    expect.arrayContaining(FOUNDERS.map((id) => `${id}/raft/raft.db`)),
+    expect.arrayContaining(FOUNDERS.map((id) => expect.stringContaining(`${id}/raft/log-`))),
   );
   await eraseUnderLoad(cluster);
   expect(filesWith(ADDRESS, cluster.folder)).toEqual([]);

@@ -57,7 +57,7 @@ it.each([
 ])('a raftd that ends while it starts gives its reason: %s', async (line, reason) => {
   const nodes = await raftNodes();
   const binary = join(nodes.folder, 'failing-raftd');
-  const script = `[ "$1" = serve ] || exec echo memoir-raftd 1\necho '${line}' >&2\necho 'goroutine 1' >&2\nexit 2`;
+  const script = `[ "$1" = serve ] || exec echo memoir-raftd 2\necho '${line}' >&2\necho 'goroutine 1' >&2\nexit 2`;
   writeFileSync(binary, `#!/bin/sh\n${script}\n`, { mode: 0o755 });
   await expect(nodes.start('a', { binary })).rejects.toMatchObject({
     message: `raftd has ended (exit code 2): ${reason}`,
