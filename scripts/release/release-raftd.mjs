@@ -1,7 +1,7 @@
 // Builds the package `memoir-raftd`, in the layout that src/fsm/raft/raftd-process.ts reads.
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 
 const source = join(import.meta.dirname, '../../raftd');
 
@@ -71,9 +71,17 @@ function linkedModules() {
 function copyLicences(from, to) {
   const names = readdirSync(from).filter((name) => /^(?:licen[cs]e|copying|notice|patents)/i.test(name));
   if (names.length === 0) throw new Error(`${from} has no licence file, so its code cannot be released`);
-  mkdirSync(to, { recursive: true });
-  // `copyFileSync` would keep the read-only mode of Go's module cache.
-  for (const name of names) writeFileSync(join(to, name), readFileSync(join(from, name)));
+  for (const name of names) copyWritable(join(from, name), join(to, name));
+}
+
+/** Copies a file or a folder. `cpSync` would keep the read-only mode of Go's module cache. */
+function copyWritable(from, to) {
+  if (statSync(from).isDirectory()) {
+    for (const name of readdirSync(from)) copyWritable(join(from, name), join(to, name));
+    return;
+  }
+  mkdirSync(dirname(to), { recursive: true });
+  writeFileSync(to, readFileSync(from));
 }
 
 /** Section 3.2 of the MPL 2.0, the licence of hashicorp/raft, requires a binary to say where its source is. */

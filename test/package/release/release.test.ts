@@ -59,9 +59,9 @@ it.each([
   const settings = text.match(/(?<=\nbuild\t).+/g);
   expect(settings).toEqual(expect.arrayContaining([`GOOS=${os}`, `GOARCH=${arch}`, 'CGO_ENABLED=0']));
   const modules = text.match(/(?<=\ndep\t)\S+/g)!;
-  expect(modules).toContain('github.com/hashicorp/raft');
+  expect(modules).toEqual(expect.arrayContaining(['github.com/hashicorp/raft', 'github.com/cockroachdb/pebble/v2']));
   for (const module of ['go', ...modules])
-    expect(readdirSync(installed(`memoir-raftd/licenses/${module}`)).join()).toContain('LICENSE');
+    expect(readdirSync(installed(`memoir-raftd/licenses/${module}`)).join()).toMatch(/LICENSE/i);
 });
 
 it('starts three local nodes without Go', async () => {
