@@ -21,7 +21,7 @@ const isolated = [
   'test/unit/features/consumers/consume.slow.test.ts',
   'test/unit/features/expiry/expiry-timer.slow.test.ts',
   'test/unit/features/subscriptions/delivery/acknowledgements.slow.test.ts',
-  'test/unit/fsm/host/host.slow.test.ts',
+  'test/unit/fsm/node/node-host.slow.test.ts',
   'test/unit/fsm/watch.slow.test.ts',
   'test/unit/core/history-limit.slow.test.ts', // all stores of a process share the room
   'test/unit/platform/async/settles-within.slow.test.ts',

@@ -233,7 +233,7 @@ export const SUBJECTS = {
       'pack',
       'check_go raftd',
       slow('test/unit/fsm/', 'test/random/property/fsm/', 'test/unit/tools/testing/'),
-      structures('test/random/simulations/tools/'),
+      structures('test/random/simulations/fsm/', 'test/random/simulations/tools/'),
       integration('test/integration/fsm/'),
       "raftd_tests -run '^$'", // only compiles, which would take the processors from the nodes
       ['raftd_tests', cluster('test/package/cluster/')], // both mostly wait for elections

@@ -10,7 +10,7 @@ import { MEMDB, MEMOIRS, peerTitle } from '../harness/peer-titles.js';
 import { MEMDB_MODULES } from '../peers/prepare.js';
 
 const GO_FSM = join(import.meta.dirname, 'dist/go-fsm');
-const PEERS = [...MEMOIRS, 'memoir-node', MEMDB];
+const PEERS = [...MEMOIRS, MEMDB];
 /** Under load, raftd delivers about this many entries in a call. */
 const GROUP = 64;
 const COMMANDS = { create: 'create a row', move: 'read, check and change a row' };

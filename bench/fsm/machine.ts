@@ -12,7 +12,7 @@ const tables = { tasks: tasksTable() };
 const command = commandOn(tables);
 
 /** The same state machine as in `go/main.go`, by default in production mode. */
-export const definitions = {
+const definitions = {
   tables,
   mode: 'production',
   commands: {

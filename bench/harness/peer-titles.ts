@@ -10,7 +10,6 @@ export const REPLAY_PEERS: readonly string[] = [SQLITE, UPSERTS, EMMETT];
 const TITLES: Readonly<Record<string, string>> = {
   'memoir-default': 'default mode',
   memoir: 'production',
-  'memoir-node': 'a node with a folder',
   [SQLITE]: 'SQLite',
   [UPSERTS]: 'upserts',
   [EMMETT]: 'Emmett',

@@ -20,29 +20,47 @@ interface NodeOrder {
 }
 
 const VALUE_BYTES = 100;
+const TRANSACTION_ROWS = 8;
 
 const { id, dir, binary, bootstrap } = JSON.parse(process.argv[2]!) as NodeOrder;
 const Pair = t.strict({ key: t.string, value: t.string });
 const tables = { pairs: table(Pair, { primaryKey: 'key' }) };
+const command = commandOn(tables);
 const node = await openNode({
   tables,
-  commands: { put: commandOn(tables)(Pair, (tx, pair) => void tx.pairs.put(pair)) },
+  commands: {
+    put: command(Pair, (tx, pair) => void tx.pairs.put(pair)),
+    putAll: command(t.array(Pair), (tx, pairs) => {
+      for (const pair of pairs) tx.pairs.put(pair);
+    }),
+  },
   mode: 'production',
   log: fileLog({ dir: join(dir, 'state') }),
   consensus: hashicorpRaft({ id, dir: join(dir, 'raft'), address: bootstrap[id]!, bootstrap, binary }),
 });
 
-function write(key: string, n: number): Promise<unknown> {
-  return node.run('put', { key, value: `${key} ${n}`.padEnd(VALUE_BYTES, 'x') });
+function pairOf(n: number, keys: number): t.TypeOf<typeof Pair> {
+  const key = `k${n % keys}`;
+  return { key, value: `${key} ${n}`.padEnd(VALUE_BYTES, 'x') };
 }
 
-async function read(key: string): Promise<void> {
+function write(n: number, keys: number): Promise<unknown> {
+  return node.run('put', pairOf(n, keys));
+}
+
+function transact(n: number, keys: number): Promise<unknown> {
+  const pairs = Array.from({ length: TRANSACTION_ROWS }, (_, i) => pairOf(TRANSACTION_ROWS * n + i, keys));
+  return node.run('putAll', pairs);
+}
+
+async function read(n: number, keys: number): Promise<void> {
+  const key = `k${n % keys}`;
   const pair = await node.read((db) => db.pairs.get(key));
   if (pair?.value.startsWith(`${key} `) !== true) throw new Error(`a read of ${key} returned ${JSON.stringify(pair)}`);
 }
 
 async function run({ work, callers, seconds, least, first, keys }: Load): Promise<Timing> {
-  const call = work === 'write' ? write : read;
+  const call = { write, transact, read }[work];
   const latencies: number[] = [];
   const begin = performance.now();
   let started = 0;
@@ -50,8 +68,7 @@ async function run({ work, callers, seconds, least, first, keys }: Load): Promis
     let now = performance.now();
     while (now - begin < seconds * 1000 || started < least) {
       const before = now;
-      const n = first + started++;
-      await call(`k${n % keys}`, n);
+      await call(first + started++, keys);
       now = performance.now();
       latencies.push(now - before);
     }
@@ -71,7 +88,7 @@ async function state(): Promise<State> {
 
 function retryWrite(retryMs: number): Promise<object> {
   return new Promise((resolve) => {
-    const timer = setInterval(() => void write('k0', 0).then(end, console.error), retryMs);
+    const timer = setInterval(() => void write(0, 1).then(end, console.error), retryMs);
     function end(): void {
       clearInterval(timer);
       resolve({});

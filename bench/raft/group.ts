@@ -9,7 +9,12 @@ import { Processes } from './processes.js';
 import { CASES, FULL, measureCases, SMOKE } from './workload.js';
 
 const NAMES = Object.keys(PEERS);
-const WORK = { write: 'writes', read: 'linearizable reads' };
+const WORK = {
+  write: 'writes',
+  forward: 'writes through a follower',
+  transact: 'writes of eight rows',
+  read: 'linearizable reads',
+};
 
 export const raft: Group = {
   prepare: () => Object.fromEntries(Object.values(PEERS).flatMap((peer) => Object.entries(peer.prepare()))),

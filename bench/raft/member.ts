@@ -9,7 +9,8 @@ export interface Request {
 
 /** Callers that each wait for one call before they start the next. */
 export interface Load {
-  readonly work: 'write' | 'read';
+  /** `transact` writes eight rows in one call, with the keys from `8 * n` on. */
+  readonly work: 'write' | 'transact' | 'read';
   readonly callers: number;
   /** Calls start until this time has passed, and `least` have started. */
   readonly seconds: number;

@@ -1,8 +1,11 @@
 import { PASSES_MAX, warmUp } from '../harness/warm-up.js';
 import type { Load, Member, State, Timing } from './member.js';
 
-/** A row of the report. */
-export type Case = Pick<Load, 'work' | 'callers'>;
+/** A row of the report. `forward` writes through a follower, and all other work runs on the leader. */
+export interface Case {
+  readonly work: Load['work'] | 'forward';
+  readonly callers: number;
+}
 
 export interface Sizes {
   readonly keys: number;
@@ -21,11 +24,16 @@ export const SMOKE: Sizes = { keys: 100, firstWrites: 100, seconds: 0.1, warmup:
 
 export const MANY = 256;
 
-export const CASES: readonly Case[] = (['write', 'read'] as const).flatMap((work) =>
-  [MANY, 1].map((callers) => ({ work, callers })),
-);
+export const CASES: readonly Case[] = [
+  { work: 'write', callers: MANY },
+  { work: 'forward', callers: MANY },
+  { work: 'transact', callers: MANY },
+  { work: 'write', callers: 1 },
+  { work: 'read', callers: MANY },
+  { work: 'read', callers: 1 },
+];
 
-/** Warms a new cluster up, and returns the timings of each of `CASES` on its leader. Throws if a check fails. */
+/** Warms a new cluster up, and returns the timings of each of `CASES`. Throws if a check fails. */
 export async function measureCases(
   members: readonly Member[],
   { keys, firstWrites, seconds, warmup, trials }: Sizes,
@@ -33,11 +41,15 @@ export async function measureCases(
   const states = () => Promise.all(members.map((member) => member.state()));
   const initial = await states();
   const leader = leaderOf(members, initial);
+  const follower = members.find((member) => member !== leader)!;
 
   let writes = 0;
   async function run({ work, callers }: Case, duration: number, least = 1): Promise<Timing> {
-    const timing = await leader.run({ work, callers, seconds: duration, least, first: writes, keys });
-    if (work === 'write') writes += timing.calls;
+    const load = { callers, seconds: duration, least, first: writes, keys };
+    const timing = await (work === 'forward'
+      ? follower.run({ ...load, work: 'write' })
+      : leader.run({ ...load, work }));
+    if (work !== 'read') writes += timing.calls;
     return timing;
   }
   async function checkMembers(): Promise<void> {

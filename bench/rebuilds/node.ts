@@ -1,4 +1,4 @@
-// One of three nodes on raftd. All write without a pause while a release changes the projection.
+// One of three nodes on raftd. They write without a pause while a deploy changes the projection.
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
@@ -34,20 +34,14 @@ const { id, dir, binary, bootstrap, rows } = JSON.parse(process.argv[2]!) as Nod
 const pay = commandOn({}, events)(t.number, (tx, count) => {
   for (let i = 0; i < count; i++) tx.emit('Paid', payment(tx.nextId('payments'), rows));
 });
-const releaseOf = (release: number) =>
-  ({
+const open = (release: number) =>
+  openNode({
     release,
     tables: {},
     events,
     commands: { pay },
     projections: [totals(release)],
     rebuild: 'online',
-  }) as const;
-const open = (release: number) =>
-  openNode({
-    ...releaseOf(release),
-    ...(release > 1 && { previous: releaseOf(1) }),
-    activation: 'manual',
     mode: 'production',
     log: fileLog({ dir: join(dir, 'state') }),
     consensus: hashicorpRaft({
@@ -83,15 +77,26 @@ async function writeDuring(work: Promise<void>, laterWrites: number): Promise<Ph
   return { ...figures, longestBlock: delays.max / 1e6 };
 }
 
+async function deploy(): Promise<void> {
+  await node.close();
+  node = await open(2);
+}
+
+/** The last old node completes the deploy by stopping, and cannot write meanwhile. */
+async function completeDeploy(): Promise<Phase> {
+  await deploy();
+  return { longestBlock: 0, longestWrite: 0, duration: 0 };
+}
+
+const isLast = id === Object.keys(bootstrap).at(-1);
 let node = await open(1);
 for (let i = 0; i < rows; i += EVENTS_PER_BATCH) await node.run('pay', EVENTS_PER_BATCH, { timeoutMs: 120_000 });
 await together();
-await node.close();
-node = await open(2);
+if (!isLast) await deploy();
 await node.run('pay', 1, { timeoutMs: 120_000 });
 await together();
-const { leader } = node.status();
-const activation = await writeDuring(leader === id ? node.activate() : node.waitForRelease(), 1);
+const activation = await (isLast ? completeDeploy() : writeDuring(node.waitForRelease(), 1));
+const leader = await node.read(() => node.status().leader, { timeoutMs: 120_000 });
 const rebuild = await writeDuring(node.waitForRebuilds(), LATER_WRITES);
 const built = await node.read((db) => [...db.totals.scan()]);
 if (built.length !== rows || built.some(({ cents, payments }) => cents !== 2 * payments || payments < 3))

@@ -15,6 +15,7 @@ const SHARED_FILES = new Set([
   'config.ts',
   'login.ts',
   'package.json',
+  join('scripts', 'development-store.ts'),
   join('scripts', 'parked.ts'),
   'stop-early.mjs',
   'tsconfig.json',
@@ -64,17 +65,23 @@ export function clusterStarter(folder: string, hasPrebuiltRaftd: boolean): Start
   // The shared files are one level up among the templates, but in the same folder in a project.
   const own = readTemplates(join(TEMPLATES, CLUSTER), folder).map(({ path, text }) => ({
     path,
-    text: dirname(path) === '.' ? text.replaceAll(/(?<=(?:from|import) ')\.\.\//g, './') : text,
+    text: text.replaceAll(/(?<=(?:from|import) ')\.\.\/[^']+/g, (imported) => importInProject(path, imported)),
   }));
   return {
     files: [...shared, ...own].map(({ path, text }) => ({ path, text: text.replace('__stage__', stage) })),
     packages: STARTER_PACKAGES,
     scripts: {
       dev: `memoir-raftd build --unless-prebuilt && node ${folder}/scripts/dev.ts`,
-      ...scriptsOf(folder, ['freeze', 'certificates', 'parked']),
+      ...scriptsOf(folder, ['reset', 'certificates', 'parked']),
     },
     nextSteps: ['npm install', 'npm run test', 'npm run dev'],
   };
+}
+
+/** Removes a level from an import that leaves the templates of the cluster. */
+function importInProject(file: string, imported: string): string {
+  if (!join(dirname(file), imported).startsWith('..')) return imported;
+  return imported.replace(/^\.\.\//, dirname(file) === '.' ? './' : '');
 }
 
 /** The scripts of every starter, and one for each of the named files in its folder `scripts`. */

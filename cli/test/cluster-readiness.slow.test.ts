@@ -2,36 +2,53 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
+import { upgrade } from 'memoir';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { divergingCluster, untilListed } from '../../test/support/state-machines/diverging-nodes.js';
-import type { TestNode } from '../../test/support/state-machines/nodes.js';
+import { testCluster, v1, v2, type TestNode } from '../../test/support/state-machines/nodes.js';
 import { adminHandler } from '../starter/cluster/admin.js';
 
-const STOP = { onDivergence: 'stop-disputed' };
-
-async function isReady(node: TestNode): Promise<boolean> {
+async function passes(path: string, node: TestNode): Promise<boolean> {
   const consensus = { status: () => Promise.resolve({ members: [{ id: node.consensus.id, isVoter: true }] }) };
   const admin = createServer(adminHandler({ consensus, status: () => node.status() } as never, undefined as never));
   await once(admin.listen(0, '127.0.0.1'), 'listening');
   onTestFinished(() => void admin.close());
-  return (await fetch(`http://127.0.0.1:${(admin.address() as AddressInfo).port}/ready`, { method: 'HEAD' })).ok;
+  return (await fetch(`http://127.0.0.1:${(admin.address() as AddressInfo).port}${path}`, { method: 'HEAD' })).ok;
 }
 
 describe("the cluster starter's /ready", () => {
-  it('passes on a disputed node, but only while that has caught up', async () => {
-    const { nodes, start } = await divergingCluster(['one', 'two', 'three'], STOP);
-    await nodes[0].run('name', 'b');
-    await untilListed(nodes, 'disputed', 'disputed', 'disputed');
-    expect(await Promise.all(nodes.map(isReady))).toEqual([true, true, true]);
-    for (const node of nodes) await node.close();
-    expect(await isReady(await start('n1', 'one'))).toBe(false);
+  it('lets a rollout with a data upgrade reach the last node', async () => {
+    const tables = { ...v1.tables, tokens: v2.tables.tokens };
+    const copy = upgrade({
+      name: 'copy',
+      from: v1.tables,
+      to: tables,
+      run(old, tx) {
+        for (const { id } of old.jobs.scan()) tx.tokens.put({ id });
+      },
+    });
+    const { open, openThree } = testCluster({ hasFolders: true });
+    const nodes = [...(await openThree())];
+    await nodes[0]!.run('add', { id: 'a', name: 'a' });
+    for (const i of [2, 1, 0]) {
+      await nodes[i]!.close();
+      const node = (nodes[i] = await open(`n${i + 1}`, { ...v1, tables, upgrades: [copy] }));
+      await expect.poll(() => passes('/ready', node)).toBe(true);
+      if (i > 0) await expect(node.read(() => 0, { timeoutMs: 50 })).rejects.toMatchObject({ code: 'LogRefused' });
+    }
+    for (const node of nodes) expect(await node.read((db) => db.tokens.has('a'))).toBe(true);
   });
 
-  it('fails on a diverged node', async () => {
-    const { nodes } = await divergingCluster(['right', 'right', 'wrong'], STOP);
-    await nodes[0].run('name', 'b');
-    await untilListed(nodes, 'agrees', 'agrees', 'diverged');
-    expect(await Promise.all(nodes.map(isReady))).toEqual([true, true, false]);
+  it('stops a rollout at the first node if the data do not fit, and lets that node live', async () => {
+    const { open, openThree } = testCluster({ hasFolders: true });
+    const [n1, , n3] = await openThree();
+    for (const id of ['a', 'b']) await n3.run('add', { id, name: 'not unique' });
+    await n3.close();
+    const node = await open('n3', v2);
+    await expect
+      .poll(() => node.status())
+      .toMatchObject({ state: 'stale', problem: expect.stringContaining('not fit') });
+    expect([await passes('/ready', node), await passes('/health', node)]).toEqual([false, true]);
+    expect(await passes('/ready', n1)).toBe(true);
   });
 });

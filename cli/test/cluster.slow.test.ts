@@ -21,11 +21,12 @@ const failure = (code: number, text: string) => ({ code, err: expect.stringConta
 /** The leader `a` has a state folder, and `b` has none. */
 async function twoNodes(release = v1) {
   const cluster = localCluster();
-  const start = async (id: string) => {
+  const start = async (id: string, definitions: object = {}) => {
     const dir = testFolder();
     const folder = id === 'a' && { log: fileLog({ dir }) };
     const node = await openNode({
       ...release,
+      ...definitions,
       ...folder,
       environment: 'test',
       consensus: cluster.member(id),
@@ -40,14 +41,14 @@ async function twoNodes(release = v1) {
   const b = await start('b');
   const running = { state: 'running', lag: 0, isReachable: true };
   for (const { node } of [a, b]) await expect.poll(() => node.status().members).toMatchObject([running, running]);
-  return { cluster, a, b };
+  return { cluster, a, b, start };
 }
 
 it('shows the members, and marks the list as old without a leader', async () => {
   const { cluster, b } = await twoNodes();
   expect(await b.run()).toMatchObject({
     code: 0,
-    out: expect.stringMatching(/^a +leader +running +0 +1 +1 +\S+ ms$/m),
+    out: expect.stringMatching(/^a +leader +running +0 +1 +\S+ ms$/m),
   });
   const { node: version } = process.versions;
   expect((await b.run()).out).toContain(`Node.js  a ${version}, b ${version}\n`);
@@ -67,18 +68,24 @@ it('names the problems of other members, and accepts missing fields', async () =
     vi.spyOn(a.node, 'status').mockReturnValue({ ...status, members });
     return a.run();
   };
-  expect(await withMember({})).toMatchObject({ code: 0, out: expect.stringMatching(/^c +voter +running( +\?){4}$/m) });
+  expect(await withMember({})).toMatchObject({ code: 0, out: expect.stringMatching(/^c +voter +running( +\?){3}$/m) });
   expect(await withMember({ isReachable: false })).toMatchObject(failure(10, 'c is unreachable'));
   expect(await withMember({ halted: 'disk full' })).toMatchObject(failure(10, 'c: disk full'));
-  expect(await withMember({ divergedAt: 7 })).toMatchObject(failure(10, 'at index 7'));
-  expect(await withMember({ state: 'stale', agreement: 'diverged', divergedAt: 7 })).toMatchObject({
-    ...failure(10, 'c has diverged from the majority at index 7'),
-    out: expect.stringMatching(/^c +voter +stale, diverged /m),
-  });
-  expect(await withMember({ agreement: 'disputed' })).toMatchObject(failure(10, 'the state of c is disputed'));
-  expect((await withMember({ agreement: 'agrees' })).out).toMatch(/^agree +.*c$/m);
   expect(await withMember({ state: 'stale', problem: 'it hangs' })).toMatchObject(failure(10, 'because it hangs'));
   expect(await withMember({ waitingFor: 'history' })).toMatchObject(failure(10, 'waiting for history'));
+});
+
+it('shows for whom a deploy waits, and fails if the deploy has', async () => {
+  const { a, b, start } = await twoNodes();
+  await b.node.close();
+  const upgraded = await start('b', { release: 2, tables: { ...tables, more: tables.jobs } });
+  const waiting = { code: 0, out: expect.stringContaining('deploy   release 2 waits until a stops\n') };
+  for (const { run } of [a, upgraded]) await expect.poll(() => run()).toMatchObject(waiting);
+  expect(valuesIn(await a.run('--json'))).toMatchObject([{ activation: { awaited: ['a'] }, problems: [] }]);
+
+  const activation = { release: 2, state: 'failed', awaited: [], problem: 'a row is invalid' } as const;
+  vi.spyOn(a.node, 'status').mockReturnValue({ ...a.node.status(), activation });
+  expect(await a.run()).toMatchObject(failure(1, 'the deploy of release 2 has failed: a row is invalid'));
 });
 
 it('transfers the leadership, and refuses what the consensus library lacks', async () => {
@@ -91,8 +98,10 @@ it('transfers the leadership, and refuses what the consensus library lacks', asy
 
 it('stops waiting for a node that does not answer', async () => {
   const { a } = await twoNodes();
-  vi.spyOn(a.node, 'activate').mockReturnValue(new Promise(() => undefined));
-  expect(await a.run('activate', '--timeout', '0.01')).toMatchObject(failure(1, 'may still perform'));
+  vi.spyOn(a.node, 'read').mockReturnValue(new Promise(() => undefined));
+  expect(await a.run('delete-history', '1', '--yes', '--timeout', '0.01')).toMatchObject(
+    failure(1, 'may still perform'),
+  );
 });
 
 it('restores a snapshot file only on the leader, and only when confirmed', async () => {
@@ -107,22 +116,6 @@ it('restores a snapshot file only on the leader, and only when confirmed', async
   expect(await a.run('restore', backup, '--yes')).toMatchObject({ code: 0, err: '' });
   expect(await b.node.read((db) => db.jobs.size)).toBe(2);
   expect((await a.run()).out).toContain('leader   a');
-});
-
-it('repairs only on the chosen node, and only when confirmed', async () => {
-  const { cluster, a, b } = await twoNodes();
-  const { lineage } = b.node.store;
-  cluster.elect('b');
-  expect(await b.run('repair', 'a', '--yes')).toMatchObject(failure(2, 'to keep the state of a, run the repair there'));
-  expect(await b.run('repair', 'b', '--yes')).toMatchObject(failure(2, 'needs a node with a `log`'));
-  expect(await a.run('repair', 'a')).toMatchObject({
-    ...failure(2, 'add --yes'),
-    out: expect.stringContaining('lost'),
-  });
-  expect([cluster.leader, b.node.store.lineage]).toEqual(['b', lineage]);
-  expect(await a.run('repair', 'a', '--yes')).toMatchObject({ code: 0, out: expect.stringContaining('history of a') });
-  expect(b.node.store.lineage).not.toBe(lineage);
-  expect(await b.node.read((db) => db.jobs.size)).toBe(2);
 });
 
 it('manages consumers through a node, and refuses import', async () => {
@@ -146,7 +139,7 @@ it('undoes a batch through the leader, and names the leader on another node', as
     out: expect.stringContaining('wrong'),
   });
   cluster.elect('b');
-  expect(await memoir('undo', a.dir, offset)).toMatchObject(failure(1, 'the leader, which is b'));
+  expect(await memoir('undo', a.dir, offset)).toMatchObject(failure(1, 'only the leader can do this, which is b'));
   cluster.elect('a');
   expect(await memoir('undo', a.dir, offset)).toMatchObject({
     code: 0,
@@ -198,8 +191,8 @@ it('refuses the socket of a store', async () => {
 it.each([
   ['status', 1, 'no node is listening'],
   ['remove', 2, 'needs the id'],
-  ['repair', 2, 'needs the id'],
-  ['activate 2', 2, 'takes no argument'],
+  ['restore backup --force', 2, 'only for remove and delete-history'],
+  ['status 2', 2, 'takes no argument'],
   ['status --binary raftd', 2, 'only for recover'],
   ['resume emails', 2, 'needs --from'],
   ['status --from latest', 2, 'only for resume'],

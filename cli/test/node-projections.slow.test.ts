@@ -9,14 +9,14 @@ import { memoir, valuesIn } from './support/memoir.js';
 import { migrate, modulePath, projections, tables } from './support/migrated-store.js';
 import * as skipping from './support/skipping-release.js';
 
-it('reads the table of a projection that an activation has added, from that batch on', async () => {
+it('reads the table of a projection that a deploy has added, from that batch on', async () => {
   const order = commandOn(tables)(t.number, (tx, id) => void tx.orders.insert({ id, customer: 'ada', price: 5 }));
   const previous = { tables, migrate, commands: { order } };
   const { open, root } = testCluster({ hasFolders: true });
   const old = await open('n1', previous);
   const before = await old.run('order', 1);
   await old.close();
-  const node = await open('n1', { ...previous, release: 2, previous, projections });
+  const node = await open('n1', { ...previous, release: 2, projections });
   await node.waitForRelease();
   const after = await node.run('order', 2);
   await node.close();

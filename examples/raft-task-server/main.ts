@@ -71,7 +71,7 @@ try {
     const all = await Promise.all(IDS.map(status));
     return new Set(all.map(({ appliedIndex }) => appliedIndex)).size === 1 && all;
   });
-  for (const { id, appliedIndex, hash } of statuses) console.log(`${id} at entry ${appliedIndex}: state hash ${hash}`);
+  for (const { id, appliedIndex, hash } of statuses) console.log(`${id} at index ${appliedIndex}: state hash ${hash}`);
   console.log(`${leader} has restarted, and still reads the past: ${await tasksOn(leader, position)}`);
 } finally {
   await Promise.all([...nodes.values()].map((node) => node.stop('SIGTERM')));

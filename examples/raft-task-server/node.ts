@@ -22,6 +22,7 @@ const node = await openNode({
   tables,
   events,
   commands,
+  stateHash: true,
   effects: [effects({ name: 'timeouts', events, on: { TaskOverdue: ({ data }) => timeOut(data.id) } })],
   consensus: hashicorpRaft({ id, dir: `${dir}/raft`, address: bootstrap[id], bootstrap, onLog: () => undefined }),
   log: fileLog({ dir: `${dir}/store` }),

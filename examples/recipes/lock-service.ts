@@ -52,7 +52,7 @@ export async function* follow<A>(node: Node, query: (db: View<typeof tables>) =>
     } catch (error) {
       signal.throwIfAborted();
       const reason = error instanceof MemoirError ? error.reason : undefined;
-      if (reason !== 'NoLeader' && reason !== 'ActivationPending') throw error;
+      if (reason !== 'NoLeader' && reason !== 'ReleaseInactive') throw error;
     }
   }
 }
@@ -67,7 +67,7 @@ export async function withLock<A>(node: Node, name: string, ttlMs: number, work:
   let isHeld = false;
   async function renew(): Promise<void> {
     await node.run('renew', session, options);
-    // An operator's command or a repair can take the lock from a live session.
+    // An operator's command or a restore can take the lock from a live session.
     if (isHeld && node.store.read((db) => db.locks.get(name)?.session) !== session) throw new Error(`${name} is lost`);
   }
   const renewal = setInterval(() => void renew().catch((error: unknown) => lost.abort(error)), ttlMs / 3);

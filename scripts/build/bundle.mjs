@@ -13,6 +13,14 @@ const exported = Object.values(manifest.exports).flatMap(
 // The first finds the second by its own URL, and loads it in a new process.
 const loadedByPath = ['testing/other-process', 'testing/shifted-clock'];
 
+// The field `imports` of package.json chooses between these, so that a bundle for browsers has no module of Node.
+const folderCodecs = ['node/folder-codec', 'node/folder-codec-absent'];
+const folderCodecByHost = {
+  name: 'folder-codec-by-host',
+  enforce: 'pre',
+  resolveId: (source) => (source === './folder-codec.js' ? { id: '#folder-codec', external: true } : undefined),
+};
+
 // Commands that run in clients import these from `memoir`. A bundler leaves the full store out only if it is in
 // another file.
 const timers = ['features/timers/schedule.ts', 'features/timers/list-timers.ts'];
@@ -57,7 +65,7 @@ await build({
   resolve: { alias: [{ find: /^avsc$/, replacement: 'avsc/etc/browser/avsc-types.js' }] },
   ssr: { noExternal: true },
   // avsc calls `require` for these, which fails once esbuild has bundled a program as an ES module.
-  plugins: [esmExternalRequirePlugin({ external: ['buffer', 'crypto', 'util'] })],
+  plugins: [esmExternalRequirePlugin({ external: ['buffer', 'crypto', 'util'] }), folderCodecByHost],
   build: {
     ssr: true,
     emptyOutDir: false,
@@ -68,6 +76,7 @@ await build({
     rolldownOptions: {
       input: Object.fromEntries([
         ...exported.map((name) => [name, `src/entries/${name}.ts`]),
+        ...folderCodecs.map((name) => [name, `src/store/${name}.ts`]),
         ...loadedByPath.map((name) => [name, `src/tools/${name}.ts`]),
       ]),
       external: [/^node:/, ...Object.keys(manifest.peerDependencies), ...Object.keys(manifest.imports)],

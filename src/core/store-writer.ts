@@ -13,6 +13,8 @@ export interface StoreWriter {
   readonly claim?: LogClaim | undefined;
   /** @throws `StoreClosed`; `LogRefused` if the log has failed, or its claim has expired; `PendingFull` */
   checkWritable(): void;
+  /** Only on a node: resolves when it takes writes. Rejects if it never will. */
+  whenWritable?(): Promise<unknown>;
   /** Runs a transaction. Returns a promise if the log is outside the process. */
   transact(body: AnyBody, options: AnyTransactOptions): unknown;
   /**
@@ -31,8 +33,6 @@ export interface StoreWriter {
    * @returns its result
    */
   commit<A>(append: () => A): A | Promise<A>;
-  /** Only for the leader of a cluster: runs a transaction inside the `append` of `commit`. */
-  transactInCommit?: StoreWriter['transact'];
   /** Only on a shared log: like `commit`, but runs when this process has no other pending batch. */
   commitExclusively?<A>(append: () => A): Promise<A>;
   /** Reads the batches from offset 1 to `last` from the durable log. Undefined unless the log has them all. */

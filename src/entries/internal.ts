@@ -36,7 +36,7 @@ export { checkStoreName } from '../tenants/store-names.js';
 export { readStatus, type StoreStatus } from '../tenants/store-status.js';
 export { storedConsumers } from '../features/subscriptions/consumers/stored-consumers.js';
 export { decodePositions } from '../log/format/consumer-positions.js';
-export { recoveryEntry } from '../fsm/host/applying/recovery.js';
+export { recoveryEntry } from '../fsm/node/replication/messages.js';
 export { recoverRaft } from '../fsm/raft/recover.js';
 export { watchedDefinitions } from '../features/events/stored-definitions.js';
 export { FOR_TOOL } from '../store/full-settings.js';

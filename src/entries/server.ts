@@ -15,7 +15,7 @@ export type {
 } from '../web/protocol/sync.js';
 export type { UndoResult } from '../web/protocol/undo.js';
 export type { AccessOptions, AccessRule, AccessRules, EventRules } from '../web/server/access/access-options.js';
-export type { PreviousServeOptions, ServeNodeOptions } from '../web/server/cluster/node-options.js';
+export type { ServeNodeOptions } from '../web/server/cluster/node-options.js';
 export type {
   DrainableHandler,
   ReadAsOptions,

@@ -3,23 +3,22 @@ import { callWithId } from '../features/commands/own-calls.js';
 import { Rejection } from '../features/commands/rejection.js';
 import type { Call } from '../features/commands/run-once.js';
 import { checkInputSize, json, MemoirError, strictly, type ByteCodec } from '../core/facade.js';
-import type { HostedState } from '../store/facade.js';
+import type { MachineSetup } from '../store/facade.js';
 import { callCoder } from './call-encoding.js';
 import { decodeCommand, encodeCommand, type EncodedCommand } from './command-encoding.js';
 import { CommandInputCoder } from '../features/commands/command-input.js';
-import { OUTBOX } from './outbox-command.js';
-import { RETRY_TIMER } from './retry-timer-command.js';
 import { DEFINITIONS, SETUP_COMMANDS } from './setup.js';
-import { WRITE_SET } from './write-set-command.js';
 
 export interface CommandCoderParts {
   readonly commands: ReadonlyMap<string, AnyCommand>;
   readonly codec: ByteCodec;
+  /** The name of a command whose input is not in that codec. */
+  readonly undecoded: string | undefined;
   /** Throws `ImpureFold` when a command reads a clock or anything else that differs between nodes. */
   readonly development: boolean;
   /** See `MachineSettings`. */
   readonly isStrict: () => boolean;
-  readonly purityWatch: HostedState['purityWatch'];
+  readonly purityWatch: MachineSetup['purityWatch'];
 }
 
 export interface DecodedCommand extends EncodedCommand {
@@ -30,27 +29,17 @@ export interface DecodedCommand extends EncodedCommand {
 
 /** Converts between the commands of a machine and the data of entries. */
 export class CommandCoder {
-  #parts!: CommandCoderParts;
-  #inputs!: ReadonlyMap<string, CommandInputCoder>;
+  readonly #parts: CommandCoderParts;
+  readonly #inputs: ReadonlyMap<string, CommandInputCoder>;
   readonly #calls = callCoder();
 
   constructor(parts: CommandCoderParts) {
-    this.#use(parts);
-  }
-
-  #use(parts: CommandCoderParts): void {
     this.#parts = parts;
     // A machine with another codec must be able to read that it differs.
     const encodingOf = (name: string): CommandCoderParts => (name === DEFINITIONS ? { ...parts, codec: json } : parts);
     this.#inputs = new Map(
       Array.from(parts.commands, ([name, it]) => [name, new CommandInputCoder(name, it, encodingOf(name))]),
     );
-  }
-
-  /** Replaces the commands of the program, and keeps the built-in ones. */
-  replace(commands: Readonly<Record<string, AnyCommand>>): void {
-    const builtIn = [...this.#parts.commands].filter(([name]) => isBuiltIn(name));
-    this.#use({ ...this.#parts, commands: new Map([...Object.entries(commands), ...builtIn]) });
   }
 
   /**
@@ -91,8 +80,8 @@ export class CommandCoder {
    */
   decode({ name, version, at, input, call }: EncodedCommand, isRejected = false): DecodedCommand {
     const decodedCall = call && this.#calls.decode(call);
-    const hasInput = decodedCall?.refusal === undefined && (!isRejected || isBuiltIn(name));
-    const value = hasInput && name !== WRITE_SET ? this.#decodeInput(name, version, input) : undefined;
+    const hasInput = decodedCall?.refusal === undefined && (!isRejected || name.startsWith('memoir.'));
+    const value = hasInput && name !== this.#parts.undecoded ? this.#decodeInput(name, version, input) : undefined;
     const handler = isRejected ? reject : this.#handlerOf(name);
     // No spread: V8 (Node 20) creates a new hidden class whenever a field is added to a copied object.
     return { name, version, at, input, value, decodedCall, handler };
@@ -118,7 +107,7 @@ export class CommandCoder {
 }
 
 function isBuiltIn(name: string): boolean {
-  return SETUP_COMMANDS.includes(name) || name === OUTBOX || name === WRITE_SET || name === RETRY_TIMER;
+  return SETUP_COMMANDS.includes(name);
 }
 
 function reject(): never {

@@ -59,11 +59,6 @@ export function isMarked(command: Uint8Array): boolean {
   return command[0] === FORMAT + MARK || command[0] === FORMAT_WITH_CALL + MARK;
 }
 
-/** Replaces the time of an encoded command. */
-export function setTimeOf(command: Uint8Array, at: number): void {
-  new DataView(command.buffer, command.byteOffset).setFloat64(TIME_AT, at, true);
-}
-
 /** Returns undefined if the bytes are not an encoded command. */
 export function decodeCommand(bytes: Uint8Array): EncodedCommand | undefined {
   if (!(bytes instanceof Uint8Array) || bytes.length < NAME_AT) return undefined;

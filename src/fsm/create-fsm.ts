@@ -2,8 +2,8 @@ import { createStore, type Projection, type TablesOf } from '../store/facade.js'
 import type { EventSchemas, NoEvents, Tables } from '../core/facade.js';
 import type { Commands } from '../features/commands/command-types.js';
 import type { AnyFsmOptions, FsmOptions } from './fsm-options.js';
-import { planMachine, type Hosting } from './plan-machine.js';
-import type { ReplicatedFsm } from './replicated-fsm.js';
+import { planMachine } from './plan-machine.js';
+import { ReplicatedFsm } from './replicated-fsm.js';
 import type { Fsm } from './types.js';
 
 /**
@@ -20,9 +20,7 @@ import type { Fsm } from './types.js';
  * A machine halts at an entry that it cannot apply, because skipping it would cause divergence: see `apply`. It
  * also halts if its definitions differ from those that `setupEntries()` has recorded.
  *
- * To move to `openNode`, pass the same definitions and `lineage`, and remove your leader's loop. If commands read event
- * streams, first make them part of the state. Nodes accept commands once all members run `openNode`; until then you can
- * roll back. If you pass `previous`, give the node `release: 2, previous: { ...definitions, ...previous }`.
+ * To move to `openNode`, start a new cluster with the same definitions, and give a snapshot to `node.restore`.
  *
  * @param options tables, commands, and store options; see {@link FsmOptions}
  * @returns an empty state machine at index 0
@@ -60,11 +58,6 @@ export function createFsm<
   const E extends EventSchemas = NoEvents,
   const P extends readonly Projection[] = readonly [],
 >(options: FsmOptions<S, C, E, P>): Fsm<S & TablesOf<P>, C, E> {
-  return buildFsm(options as unknown as AnyFsmOptions) as unknown as Fsm<S & TablesOf<P>, C, E>;
-}
-
-/** Implements `createFsm`, and creates a node's in-memory machines. */
-export function buildFsm(options: AnyFsmOptions, hosting?: Hosting): ReplicatedFsm {
-  const { storeOptions, complete } = planMachine(options, hosting);
-  return complete(createStore(storeOptions));
+  const { storeOptions, complete } = planMachine(options as unknown as AnyFsmOptions);
+  return new ReplicatedFsm(complete(createStore(storeOptions))) as unknown as Fsm<S & TablesOf<P>, C, E>;
 }

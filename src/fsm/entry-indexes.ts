@@ -1,9 +1,6 @@
-import { binarySearch, isCopiedLog, MemoirError, show, type Tables } from '../core/facade.js';
-import { storeHeadIn, type MachineSetup, type Store } from '../store/facade.js';
+import { binarySearch, MemoirError, show, type Tables } from '../core/facade.js';
+import { type MachineSetup, type Store } from '../store/facade.js';
 import type { Entry } from './types.js';
-
-/** The command in the `meta` of the batch that a restore adds to a backup. */
-export const RESTORE = 'memoir.restore';
 
 /** The maximum number of index gaps to remember. The oldest are kept, because their batches are dropped first. */
 const GAPS_MAX = 2 ** 16;
@@ -59,26 +56,15 @@ export class EntryIndexes {
   /** The offset of an index that is applied; undefined if its state is no longer in the history. */
   find(index: number): number | undefined {
     const { head, retainedFrom: floor } = this.#store;
-    // Each batch uses at least one index, which bounds the search and avoids reading older batches from disk.
+    // Each batch uses at least one index, which bounds the search.
     const first = Math.max(floor, head + 1 - (this.#applied() - index));
     const offset = binarySearch(first, head + 1, (at) => this.indexOf(at) > index) - 1;
-    if (offset >= floor) return this.#isDiscarded(index, offset) ? undefined : offset;
-    // After a restore from a backup, indexes in the gap belong to discarded history, so they have no offset.
-    const oldest = this.indexOf(offset);
-    return index === oldest || (index > oldest && !isCopiedLog(this.#store.lineage)) ? offset : undefined;
-  }
-
-  /** True if an index is in a gap next to a restore's batch, and so belongs to discarded history. */
-  #isDiscarded(index: number, offset: number): boolean {
-    if (!isCopiedLog(this.#store.lineage) || this.indexOf(offset) === index) return false;
-    return [offset, offset + 1].some((at) => this.#setup.batchAt(at).meta['command'] === RESTORE);
+    return offset >= floor || index >= this.indexOf(offset) ? offset : undefined;
   }
 
   indexOf(offset: number): number {
     const { head, retainedFrom: floor } = this.#store;
     if (offset === head) return this.#applied();
-    // The batches of a single store had no entries, so their offsets serve as indexes.
-    if (offset >= floor - 1 && offset <= storeHeadIn(this.#setup.hosted.settings)) return offset;
     if (offset !== floor - 1) return indexIn(this.#setup.batchAt(offset));
     if (this.#oldest?.offset !== offset) this.#oldest = { offset, index: this.#indexBefore(floor) };
     return this.#oldest.index;
@@ -87,11 +73,7 @@ export class EntryIndexes {
   /** The index of the state before the oldest batch. If it is unknown, the index just before that batch is used. */
   #indexBefore(floor: number): number {
     if (floor === 1) return 0;
-    const { deletedOffset, deletedBefore } = this.#setup.hosted;
-    const known = this.#gaps.get(floor - 1) ?? (deletedOffset === floor - 1 ? deletedBefore : undefined);
-    if (known !== undefined) return known;
-    const stored = this.#setup.batchInSnapshot(floor - 1);
-    return stored === undefined ? this.indexOf(floor) - 1 : indexIn(stored);
+    return this.#gaps.get(floor - 1) ?? this.indexOf(floor) - 1;
   }
 
   /** The state hash at an index, whose batch must be in memory. @throws as `offsetOf` */

@@ -53,7 +53,7 @@ export interface FsmOptions<
   readonly stateHash?: boolean;
 }
 
-/** The options of any state machine. Only a node's machine accepts those that `FsmOptions` lacks. */
+/** The options of any state machine. Only the machine for a node's old entries has those that `FsmOptions` lacks. */
 export type AnyFsmOptions = FsmOptions<Tables, Commands<Tables, EventSchemas>, EventSchemas, readonly Projection[]> &
   Pick<StoreOptions<Tables, EventSchemas>, 'effects' | 'retired'> & {
     readonly record?: boolean | RecordingOptions;

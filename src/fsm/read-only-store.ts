@@ -12,7 +12,7 @@ import { INSPECT, type NoEvents, type Tables } from '../core/facade.js';
 import type { CommandGuard } from './command-guard.js';
 
 /** The methods of a `ReadableStore`. */
-export const METHODS = [
+const METHODS = [
   'now',
   'asOf',
   'read',
@@ -39,14 +39,11 @@ export const METHODS = [
   'fork',
 ];
 
-/** The positions of named consumers belong to the folder of a node, and are not replicated. */
-const OF_FOLDER = ['consumers', 'removeConsumer'];
-
 /** Methods that are safe in a command, because they give the same result on every node. */
 const OF_STATE: ReadonlySet<string> = new Set(['now', 'read', 'lastBatch']);
 
 /** Methods whose results differ even between nodes that have the whole history. */
-const OF_NODE: ReadonlySet<string> = new Set(['holders', 'stats', 'batchOf', ...OF_FOLDER]);
+const OF_NODE: ReadonlySet<string> = new Set(['holders', 'stats', 'batchOf']);
 
 const ADVICE = 'A command must read through `tx`';
 
@@ -66,8 +63,7 @@ export function readOnlyStore(store: Store<Tables, NoEvents, boolean>, guard: Co
       checkUse(name);
       return read(...args);
     };
-  const names = [...METHODS, ...OF_FOLDER.filter((name) => name in store)];
-  const reads = Object.fromEntries(names.map((name) => [name, checked(name, methods[name]!.bind(store))]));
+  const reads = Object.fromEntries(METHODS.map((name) => [name, checked(name, methods[name]!.bind(store))]));
   const internals: { [Key in keyof MachineInternals]: { value: MachineInternals[Key] } } = {
     [HISTOGRAMS]: { value: () => internalsOf(store)[HISTOGRAMS]!() },
     [PAST]: { value: checked('readAt', () => internalsOf(store)[PAST]!()) as MachineInternals[typeof PAST] },

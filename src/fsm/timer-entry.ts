@@ -31,7 +31,6 @@ export function applyTimerEntry(parts: TimerEntryParts, firing: Firing, info: En
   const done = transact(firing, sortedMeta({ ...timer.meta, ...entry, outcome: 'accepted' }));
   if ('offset' in done) return { status: 'accepted', index, offset: done.offset, value: undefined };
   if (timer.hasCommand && parts.awaitsRebuild(done.error)) {
-    timer.postpone();
     return skip('the command of its timer needs a projection that is being rebuilt');
   }
   const { code, message } = rejectionReason(done.error);

@@ -34,8 +34,6 @@ export type Answer<A> =
       readonly data?: unknown;
       /** The `userMessage` of the `Rejection`. */
       readonly userMessage?: string;
-      /** Set if the command needs this projection, which is being rebuilt. No outcome was stored. */
-      readonly projection?: string;
       /** Set if an earlier entry has run the command, and was rejected. */
       readonly repeated?: true;
       readonly call?: CallAnswer;

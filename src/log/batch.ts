@@ -77,8 +77,8 @@ export interface Batch<S extends Tables, E extends Events = NoEvents> {
   /** True if a stream's filter has reduced the batch, so that a replica refuses it; otherwise absent. */
   readonly isFiltered?: true;
   /**
-   * Only in the streams of a cluster, for a batch from before an erasure: the lineage that it had then. Make the ids of
-   * messages from it, as `memoir/formats` does, so that they stay the same.
+   * Only in the streams of a cluster, for a batch from before an erasure by memoir 0.13 or earlier: the lineage that it
+   * had then. Make the ids of messages from it, as `memoir/formats` does, so that they stay the same.
    */
   readonly idLineage?: string;
 }

@@ -32,7 +32,6 @@ import type { NameTrace } from '../codecs/schema-history/trace-name.js';
 import type { RunAfterRebuilds } from '../projections/rebuild-queues.js';
 import type { FullParts } from './full-parts.js';
 
-export const ACTIVE_STORE = Symbol.for('memoir.activeStore');
 export const COMMAND_STACKS = Symbol.for('memoir.commandStacks');
 export const COMPACT = Symbol.for('memoir.compact');
 export const CONSUMER_ADMIN = Symbol.for('memoir.consumerAdmin');
@@ -129,11 +128,6 @@ export function internalsOf(store: unknown): Partial<StoreInternals> {
   return store ?? {};
 }
 
-/** For a tool that takes its tables from the store: a node's store that refuses no table before an activation. */
-export function activeStoreOf<Store>(store: Store): Store {
-  return (store as { readonly [ACTIVE_STORE]?: Store } | undefined)?.[ACTIVE_STORE] ?? store;
-}
-
 /** The histograms behind the durations in `stats`. */
 export interface Histograms {
   readonly durations?: Pick<DurationHistogram, 'listeners'>;
@@ -160,14 +154,10 @@ export interface StoreSetup {
   readonly readSnapshot: (bytes: Uint8Array) => Promise<VerifiedSnapshot>;
   /** The name of that codec. */
   readonly codec: string;
-  /** Lists a stopped projection of the previous store in `stats` until it closes. */
-  readonly adoptStopped: (projected: object, failure: MemoirError | undefined) => void;
   /** See `ErasedLineages.has`. */
   readonly isInErasedLineage: (batch: Position) => boolean;
   /** Throws if a mirror needs the option `environment`, and the store lacks it. */
   readonly checkEnvironment: () => void;
-  /** Only for a node's store: true once it runs another state machine, so that this setup is out of date. */
-  readonly isReplaced?: () => boolean;
   /** Its projections, or with `storedDefinitions` those of the log's writer. Another copy's store may lack it. */
   readonly projections?: () => readonly NotedProjection[];
   /** Undefined for a store without a schema history. */

@@ -177,7 +177,7 @@ function createLoadTarget(
   const definitions = definitionsOf(present);
   const releases = settings.releases?.fork();
   const isStrict = machine?.bare !== undefined && machine.isStrict?.() === true;
-  const current = currentSchema({ ...settings, definitions, releases, ...(isStrict && { purityWatch: STRICT_STEPS }) });
+  const current = currentSchema({ ...settings, definitions, releases, ...(isStrict && { stepWatch: STRICT_STEPS }) });
   const beforeRows = (schema: StoreSchema): void => releases?.startInPlaceOf(settings.releases!, schema);
   const loadOptions = {
     guards: settings.rules,
@@ -210,7 +210,7 @@ async function checkState(
   const asLoaded = { ...settings, definitions: definitionsOf(loaded.engine), releases: loaded.releases };
   for await (const _ of inSlices(checkRestoredNames(asLoaded, snapshot), SLICE_MS, platform));
   if (settings.machine?.bare !== undefined) await prepareBareRestore(parts, loaded, snapshot, options);
-  // In a cluster, the leader checks the rows before it proposes a release.
+  // A machine skips this check. For an activation of memoir 0.13 or earlier, the leader has made it.
   if (settings.machine === undefined) await checkLoadedRows(loaded, settings);
 }
 
@@ -245,14 +245,14 @@ export async function updateProjections(
   for await (const _ of inSlices(rebuildOutdated(loaded, projections, settings), sliceMsOf(options), platform));
 }
 
-/** On a node, uses the state's own schema history for projection dependencies, as opening its folder does. */
+/** For the old entries of a node, uses the state's own schema history for the dependencies of projections. */
 function settingsFor({ releases }: ConvertedState, { settings }: FullParts): FullParts['settings'] {
   return releases?.own.nodeRelease === undefined ? settings : { ...settings, releases };
 }
 
 /** Compares with the projections at the head of the log, because a restore discards pending batches. */
 function checkProjectionVersions({ head, sequences }: ConvertedState, { projector, log, settings }: FullParts): void {
-  // Skip the check on a node with online rebuilds: `deferBuilds` has marked its outdated projections.
+  // Skip the check for old entries with online rebuilds: `deferBuilds` has marked its outdated projections.
   if (head === 0 || settings.machine?.rebuild === 'online') return;
   refuseOutdated(projector?.definitionsAt(log.head) ?? [], sequences);
 }

@@ -2,8 +2,7 @@ import type { Events } from '../codecs/definitions/event-types.js';
 import type { Table, Tables } from '../codecs/definitions/table-types.js';
 import { copyGraph } from '../codecs/values/copy-graph.js';
 import type { AsyncBody } from '../features/async-transactions/async-types.js';
-import { CommandRunner } from '../features/commands/command-runner.js';
-import type { CallStore } from '../features/commands/execute-call.js';
+import { CommandRunner, resultOfCall, type CallHost } from '../features/commands/command-runner.js';
 import type { CommandResult, CommandRunOptions } from '../features/commands/command-types.js';
 import type { ErasureReceipt } from '../features/erasure/erasure-types.js';
 import type { Projection } from '../projections/definition/projection-types.js';
@@ -81,7 +80,7 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
   readonly #writer: FullWriter;
   readonly #effects: OutboxProcessor | undefined;
   #asyncTransactions: AsyncTransactionRunner | undefined;
-  #commands: CommandRunner | undefined;
+  #commands: { readonly runner: CommandRunner; readonly host: CallHost } | undefined;
   /** Undefined if no rows expire. */
   #expiryAlarm: Alarm | undefined;
   readonly #timers: TimerRunner;
@@ -137,14 +136,18 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
   }
 
   /** The types depend on the commands: see `RunMethod`. */
-  run(name: string, input: unknown, options?: CommandRunOptions): Promise<CommandResult<unknown>> {
-    this.#commands ??= new CommandRunner(this.#parts, {
+  async run(name: string, input: unknown, options: CommandRunOptions = {}): Promise<CommandResult<unknown>> {
+    const { runner, host } = (this.#commands ??= { runner: new CommandRunner(this.#parts), host: this.#callHost() });
+    return resultOfCall(await runner.execute(runner.encode(name, input, options), options, host));
+  }
+
+  #callHost(): CallHost {
+    return {
       // An asynchronous writer loads old events itself, in the order of calls.
       transact: this[IS_ASYNC] ? (body, given) => this.transact(body, given) : this.#loadingTransact(),
       requireConfirmation: (body) => internalsOf(this)[REQUIRE_CONFIRMATION]?.(body) === true,
       sync: (this as { sync?: () => Promise<void> }).sync?.bind(this),
-    });
-    return this.#commands.run(name, input, options);
+    };
   }
 
   /** The type of the result depends on the options: see `UndoMethod`. */
@@ -263,7 +266,7 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
   }
 
   /** Lets the commands of a synchronous store wait for old data, in the order of their calls. */
-  #loadingTransact(): CallStore['transact'] {
+  #loadingTransact(): CallHost['transact'] {
     const order = new CallOrder();
     const { transactions } = this.#parts;
     return (body, given) => {

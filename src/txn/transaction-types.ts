@@ -20,8 +20,8 @@ export interface NextIdOptions {
 }
 
 /**
- * Deterministic time, ids and random numbers for the body of a transaction: when every node of a replicated state
- * machine runs the same body, they all get the same values.
+ * Deterministic time, ids and random numbers for the body of a transaction: a replay of the body, or each machine of
+ * `createFsm` that runs it, gets the same values.
  */
 export interface TransactionTools {
   /** The commit time, in milliseconds since 1970. */

@@ -23,7 +23,7 @@ it('passes every variable that a node reads from .env to the containers of Compo
   await memoir('init', project, '--cluster');
   const found = [...namesIn(join(project, 'server')), ...namesIn(join(root, 'src')), 'AWS_SECRET_ACCESS_KEY'];
   const names = [...new Set(found)].filter((name) => !FIXED.includes(name));
-  expect(names).toEqual(expect.arrayContaining(['APP_ENV', 'BACKUP_URL', 'MEMOIR_REJECT_ENTRIES']));
+  expect(names).toEqual(expect.arrayContaining(['APP_ENV', 'BACKUP_URL', 'MEMOIR_KEEP_STATE_OF']));
   writeFileSync(join(project, 'server/.env'), names.map((name) => `${name}=given\n`).join(''));
 
   const specs = await composeSpecs(project);

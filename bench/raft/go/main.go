@@ -21,7 +21,10 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-const valueBytes = 100
+const (
+	valueBytes      = 100
+	transactionRows = 8
+)
 
 type load struct {
 	Work    string  `json:"work"`
@@ -52,14 +55,32 @@ func must(err error) {
 	}
 }
 
+func keyOf(n, keys int64) string { return "k" + strconv.FormatInt(n%keys, 10) }
+
+func put(n, keys int64) clientv3.Op {
+	key := keyOf(n, keys)
+	value := key + " " + strconv.FormatInt(n, 10)
+	return clientv3.OpPut(key, value+strings.Repeat("x", valueBytes-len(value)))
+}
+
 func call(client *clientv3.Client, l load, n int64) {
-	key := "k" + strconv.FormatInt(n%l.Keys, 10)
-	if l.Work == "write" {
-		value := key + " " + strconv.FormatInt(n, 10)
-		_, err := client.Put(context.Background(), key, value+strings.Repeat("x", valueBytes-len(value)))
+	switch l.Work {
+	case "write":
+		_, err := client.Do(context.Background(), put(n, l.Keys))
 		must(err)
-		return
+	case "transact":
+		puts := make([]clientv3.Op, transactionRows)
+		for i := range puts {
+			puts[i] = put(transactionRows*n+int64(i), l.Keys)
+		}
+		_, err := client.Txn(context.Background()).Then(puts...).Commit()
+		must(err)
+	default:
+		read(client, keyOf(n, l.Keys))
 	}
+}
+
+func read(client *clientv3.Client, key string) {
 	// Without WithSerializable, a read is linearizable.
 	found, err := client.Get(context.Background(), key)
 	must(err)

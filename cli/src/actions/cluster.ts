@@ -31,12 +31,11 @@ type Arguments = [dir: string, action: Action, target: string | undefined, optio
 const TARGETS = {
   remove: 'the id of a member',
   restore: 'a backup',
-  repair: 'the id of the member whose state all are to get',
   resume: 'the name of an effect',
   'delete-history': 'the offset of the last batch to delete',
 };
 
-const LONG_ACTIONS: readonly Action[] = ['activate', 'restore', 'repair', 'delete-history'];
+const LONG_ACTIONS: readonly Action[] = ['restore', 'delete-history'];
 
 /** Extra time for the node to report its own timeout, which names the cause. */
 const GRACE_MS = 1000;
@@ -46,14 +45,14 @@ export async function runCluster(terminal: Terminal, ...[dir, action, target, op
   checkArguments(action, target, options);
   if (action === 'restore' && target !== undefined && isS3Url(target))
     return withBackupFolder(terminal, target, (folder) => runCluster(terminal, dir, action, folder, options));
-  const dryRun = !yes && ['remove', 'restore', 'repair', 'delete-history', 'recover'].includes(action);
+  const dryRun = !yes && ['remove', 'restore', 'delete-history', 'recover'].includes(action);
   const print = (facts: object, lines: readonly string[]): Promise<void> =>
     terminal.write(`${json ? JSON.stringify({ action, ...facts, dryRun }) : lines.map(printable).join('\n')}\n`);
   if (action !== 'recover') {
     const request = requestOf(action, target, dryRun, options);
     if (action === 'restore' && !isSnapshot(target!)) warnOfDivergence(terminal, await inspectFolder(target!));
     const status = await askNode(dir, request, timeout);
-    if (action === 'status') return printStatus(terminal, status, json);
+    if (request.action === 'status') return printStatus(terminal, status, json);
     await print({ ...request, leader: status.leader, release: status.release }, changeLines(request, status));
   } else if (dryRun) await print({ dir: resolve(dir), advertise }, recoveryPreview(dir, advertise));
   else {
@@ -68,9 +67,9 @@ function checkArguments(action: Action, target: string | undefined, options: Opt
   if (action !== 'resume' && from !== undefined) throw new Failure(EXIT.usage, '--from is only for resume');
   if (action !== 'restore' && keepHistory !== undefined)
     throw new Failure(EXIT.usage, '--keep-history is only for restore');
-  if (!['remove', 'restore', 'delete-history'].includes(action) && force === true)
-    throw new Failure(EXIT.usage, '--force is only for remove, restore and delete-history');
-  if (target !== undefined && ['status', 'activate', 'recover'].includes(action))
+  if (!['remove', 'delete-history'].includes(action) && force === true)
+    throw new Failure(EXIT.usage, '--force is only for remove and delete-history');
+  if (target !== undefined && ['status', 'recover'].includes(action))
     throw new Failure(EXIT.usage, `${action} takes no argument`);
   if (action !== 'recover' && (advertise ?? binary) !== undefined)
     throw new Failure(EXIT.usage, '--advertise and --binary are only for recover');
@@ -87,7 +86,7 @@ function requestOf(
   dryRun: boolean,
   { force = false, keepHistory, from }: Options,
 ): ClusterAction {
-  if (action === 'status' || action === 'activate') return { action };
+  if (action === 'status') return { action };
   if (action === 'transfer') return { action, id: target };
   if (target === undefined) throw new Failure(EXIT.usage, `${action} needs ${TARGETS[action]}`);
   if (action === 'resume') return { action, effect: target, from: startOf(from) };
@@ -95,16 +94,9 @@ function requestOf(
     if (!/^[1-9]\d*$/.test(target)) throw new Failure(EXIT.usage, `${action} needs ${TARGETS[action]}, got ${target}`);
     return { action, offset: Number(target), dryRun, ...(force && { force }) };
   }
-  if (action === 'repair') return { action, id: target, dryRun };
   if (action === 'remove') return { action, id: target, dryRun, ...(force && { force }) };
   // The node has its own working directory.
-  return {
-    action,
-    backup: resolve(target),
-    dryRun,
-    keepHistory: keepHistory ?? !isSnapshot(target),
-    ...(force && { force }),
-  };
+  return { action, backup: resolve(target), dryRun, keepHistory: keepHistory ?? !isSnapshot(target) };
 }
 
 function startOf(from: string | undefined): 'earliest' | 'restore' | 'latest' | Date {

@@ -5,14 +5,15 @@ import { EXIT, Failure } from '../failure.js';
 import { printable, type Terminal } from './terminal.js';
 import { printTable } from './text-table.js';
 
-const HEADER = ['member', 'role', 'state', 'lag', 'release', 'deployed', 'clock'];
+const HEADER = ['member', 'role', 'state', 'lag', 'release', 'clock'];
 
 /** Prints the status. Fails if the node or another member does not work. */
 export async function printStatus(terminal: Terminal, status: ClusterStatus, isJson: boolean): Promise<void> {
-  const { id, leader, members, hasCurrentMembers } = status;
+  const { id, leader, members, hasCurrentMembers, activation } = status;
   const own = problemsOf({ ...status, isReachable: true });
   if (leader === undefined) own.push(`${id} knows of no leader`);
   if (members.length > 0 && !members.some((member) => member.id === id)) own.push(`${id} is not a member`);
+  if (activation?.state === 'failed') own.push(`the deploy of ${deployText(activation)}`);
   const others = hasCurrentMembers ? members.filter((member) => member.id !== id).flatMap(problemsOf) : [];
   const problems = [...own, ...others];
   if (isJson) await terminal.write(`${JSON.stringify({ ...status, leader: leader ?? null, problems })}\n`);
@@ -26,12 +27,9 @@ export async function printStatus(terminal: Terminal, status: ClusterStatus, isJ
 }
 
 function problemsOf(member: Omit<MemberStatus, 'isVoter'>): string[] {
-  const { id, isReachable, state, halted, waitingFor, agreement, divergedAt, problem } = member;
+  const { id, isReachable, state, halted, waitingFor, problem } = member;
   if (!isReachable) return [`${id} is unreachable`];
   if (halted !== undefined) return [`${id}: ${halted}`];
-  if (agreement === 'diverged') return [`${id} has diverged from the majority at index ${divergedAt}`];
-  if (agreement === 'disputed') return [`the state of ${id} is disputed`];
-  if (divergedAt !== undefined) return [`${id} has diverged from the leader at index ${divergedAt}`];
   if (waitingFor !== undefined) return [`${id} is waiting for ${waitingFor}`];
   if (problem !== undefined) return [`${id} is ${state}, because ${problem}`];
   return state === 'running' ? [] : [`${id} is ${state}`];
@@ -39,15 +37,11 @@ function problemsOf(member: Omit<MemberStatus, 'isVoter'>): string[] {
 
 function headLines(status: ClusterStatus): readonly string[] {
   const { id, state, release, appliedIndex, leader, raft, members, hasCurrentMembers, activation } = status;
-  const agreeing = members.filter(({ agreement }) => agreement === 'agrees').map((member) => member.id);
   const facts = {
     node: `${id}, ${state}, release ${release}, applied index ${appliedIndex}`,
     leader: leader ?? 'none',
-    next:
-      activation && [`release ${activation.release}, ${activation.state}`, activation.problem ?? []].flat().join(': '),
-    agree: agreeing.length > 0 ? agreeing.join(', ') : undefined,
+    deploy: activation && deployText(activation),
     'Node.js': nodeVersions(status),
-    dispute: status.dispute?.problem,
     cluster: raft?.clusterId,
     raft: raft && `term ${raft.term}, last index ${raft.lastIndex}`,
     joining: raft?.joinProblem,
@@ -60,17 +54,21 @@ function headLines(status: ClusterStatus): readonly string[] {
   return [...lines, '', ...(hasCurrentMembers ? [] : ['This is the last list from a leader. It may be out of date.'])];
 }
 
+function deployText({ release, state, awaited, problem }: NonNullable<ClusterStatus['activation']>): string {
+  if (state === 'failed') return `release ${release} has failed: ${problem}`;
+  if (state === 'running') return `release ${release} prepares the data`;
+  return `release ${release} waits until ${awaited.join(', ')} ${awaited.length === 1 ? 'stops' : 'stop'}`;
+}
+
 function nodeVersions(status: ClusterStatus): string {
   const members = status.members.length > 0 ? status.members : [status];
   return members.map(({ id, nodeVersion = '?' }) => `${id} ${nodeVersion}`).join(', ');
 }
 
 function rowOf(member: MemberStatus, leader: string | undefined): readonly string[] {
-  const { id, isVoter, isReachable, state, lag, release, releases, clockSkewMs } = member;
+  const { id, isVoter, isReachable, state, lag, release, clockSkewMs } = member;
   const role = isVoter ? 'voter' : 'non-voter';
   const clock = clockSkewMs === undefined ? undefined : `${clockSkewMs > 0 ? '+' : ''}${clockSkewMs} ms`;
-  const shown = isReachable ? state : 'unreachable';
-  const differs = member.agreement === 'diverged' || member.agreement === 'disputed';
-  const cells = [differs ? `${shown}, ${member.agreement}` : shown, lag, release, releases?.join(', '), clock];
+  const cells = [isReachable ? state : 'unreachable', lag, release, clock];
   return [id, id === leader ? 'leader' : role, ...cells.map((cell) => String(cell ?? '?'))];
 }

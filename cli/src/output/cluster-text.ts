@@ -1,8 +1,10 @@
 import type { ClusterAction, ClusterStatus } from 'memoir/control';
 import type { recoverRaft } from 'memoir/internal';
 
+type Change = Exclude<ClusterAction, { readonly action: 'status' }>;
+
 /** Describes what an action has done, or would do. */
-export function changeLines(request: ClusterAction, status: ClusterStatus): readonly string[] {
+export function changeLines(request: Change, status: ClusterStatus): readonly string[] {
   if (request.action === 'transfer') return [`the leader is ${status.leader ?? 'unknown'}`];
   if (request.action === 'remove') {
     if (request.dryRun !== true) return [`removed ${request.id}: stop it if it is still running`];
@@ -10,7 +12,6 @@ export function changeLines(request: ClusterAction, status: ClusterStatus): read
     const majority = Math.floor(voters.length / 2) + 1;
     return [`This would remove ${request.id}. The cluster would then need ${majority} of ${voters.join(', ')}.`];
   }
-  if (request.action === 'repair') return repairLines(request.id, request.dryRun === true);
   if (request.action === 'resume') return [`resumed ${request.effect}`];
   if (request.action === 'delete-history') {
     const what = `the batches up to ${request.offset} on every member`;
@@ -22,7 +23,6 @@ export function changeLines(request: ClusterAction, status: ClusterStatus): read
         : 'It would first wait until all named subscribers have read them.',
     ];
   }
-  if (request.action !== 'restore') return [`release ${status.release} is active`];
   if (request.dryRun !== true)
     return [
       `restored ${request.backup}: effects wait for "memoir cluster DIR resume"`,
@@ -36,19 +36,6 @@ export function changeLines(request: ClusterAction, status: ClusterStatus): read
   ];
 }
 
-function repairLines(id: string, isDryRun: boolean): readonly string[] {
-  if (!isDryRun)
-    return [
-      `every member has the state and the history of ${id}`,
-      'Check "memoir consumers" for subscriptions that need a seek.',
-    ];
-  return [
-    `This would make ${id} the leader, and give every member its state and history. Writes would pause meanwhile.`,
-    'What the others have computed differently would be lost, also in their backups at the next update.',
-    'First activate the fix, and run "memoir backup" to a new folder for each state that you may need.',
-  ];
-}
-
 export function recoveryPreview(dir: string, advertise: string | undefined): readonly string[] {
   return [
     `This would make the node of ${dir} the only member of a new cluster, at ${advertise ?? 'its last address'}.`,
@@ -59,7 +46,7 @@ export function recoveryPreview(dir: string, advertise: string | undefined): rea
     '',
     'First:',
     '1. Run "memoir cluster DIR status" on each survivor. Choose the one with the highest applied index, and among',
-    '   equals the highest last index. Do not choose one that has halted or diverged.',
+    '   equals the highest last index. Do not choose one that has halted.',
     '2. Stop all members, and keep them from restarting: a majority of them would continue as a second cluster.',
     '3. Copy the folders of the chosen node. Recover only that node.',
   ];

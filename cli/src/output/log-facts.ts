@@ -13,6 +13,7 @@ export function warnOfSkipped(terminal: Terminal, skipped: readonly Pick<Skipped
   for (const { message } of skipped) terminal.warn(printable(`memoir: skipped ${message}`));
 }
 
+/** A node of memoir 0.13 or earlier can have diverged. Its folder and its backups record that. */
 export function warnOfDivergence(terminal: Terminal, { divergedAt }: { readonly divergedAt?: number }): void {
   if (divergedAt === undefined) return;
   terminal.warn(`memoir: these are the data of a node that has diverged from its cluster at entry ${divergedAt}`);

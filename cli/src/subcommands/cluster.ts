@@ -4,17 +4,7 @@ import { lazyAction } from '../lazy-action.js';
 import { examples, jsonOption, parseSeconds } from '../options/command-options.js';
 import type { Terminal } from '../output/terminal.js';
 
-const ACTIONS = [
-  'status',
-  'transfer',
-  'remove',
-  'activate',
-  'restore',
-  'repair',
-  'resume',
-  'delete-history',
-  'recover',
-];
+const ACTIONS = ['status', 'transfer', 'remove', 'restore', 'resume', 'delete-history', 'recover'];
 
 export function clusterCommand(terminal: Terminal): Command {
   return new Command('cluster')
@@ -26,14 +16,13 @@ export function clusterCommand(terminal: Terminal): Command {
     .addArgument(new Argument('[action]', 'what to do').choices(ACTIONS).default('status'))
     .argument(
       '[target]',
-      'with transfer and remove: a member; with repair: this node; with restore: a backup, also in S3, or a snapshot ' +
+      'with transfer and remove: a member; with restore: a backup, also in S3, or a snapshot ' +
         'file; with resume: an effect; with delete-history: the offset of the last batch to delete',
     )
-    .option('--yes', 'confirm remove, restore, repair, delete-history or recover, which otherwise show a preview')
+    .option('--yes', 'confirm remove, restore, delete-history or recover, which otherwise show a preview')
     .option(
       '--force',
-      'with remove: even if no reachable majority remains; with delete-history: even if subscribers lag; ' +
-        'with restore: even if the backup lacks commands during a dispute',
+      'with remove: even if no reachable majority remains; with delete-history: even if subscribers lag',
     )
     .option(
       '--from <moment>',
@@ -42,23 +31,17 @@ export function clusterCommand(terminal: Terminal): Command {
     )
     .option('--keep-history', "with restore: give all members the backup's history (default for a folder)")
     .option('--no-keep-history', "with restore: restore only the backup's state, and lose its events and its past")
-    .option(
-      '--timeout <seconds>',
-      'how long to wait (default: 10, or 60 to activate, restore, repair or delete)',
-      parseSeconds,
-    )
+    .option('--timeout <seconds>', 'how long to wait (default: 10, or 60 to restore or delete)', parseSeconds)
     .option('--advertise <host:port>', 'with recover: the new address of the node')
     .option('--binary <path>', 'with recover: the path of raftd')
     .addOption(jsonOption())
     .addHelpText(
       'after',
       examples({
-        "See each member's lag, release and clock": 'memoir cluster ./data/state status',
+        "See each member's lag and clock, and how far a deploy is": 'memoir cluster ./data/state status',
         'Make b the leader': 'memoir cluster ./data/state transfer b',
         'Remove a member that is gone': 'memoir cluster ./data/state remove c --yes',
-        "Activate this node's newest release": 'memoir cluster ./data/state activate',
         'On the leader, replace the state with a backup': 'memoir cluster ./data/state restore /backup/state --yes',
-        'On b, give every member the state of b': 'memoir cluster ./data/state repair b --yes',
         'After a restore, deliver the pending emails': 'memoir cluster ./data/state resume emails --from earliest',
         'Delete the batches up to 5000 on every member': 'memoir cluster ./data/state delete-history 5000 --yes',
         'Read how to continue after a lost majority': 'memoir cluster ./data/raft recover',

@@ -30,11 +30,12 @@ function isAlive(node: Node): boolean {
   return node.status().state !== 'halted';
 }
 
-/** A rolling update stops the next node as soon as this one is ready, so it must have caught up, and have its vote. */
+/**
+ * A rolling update stops the next node as soon as this one is ready, so it must have caught up, and have its vote.
+ * Do not wait for `node.waitForRelease()` here: that resolves only after the last old node has stopped.
+ */
 async function isReady(node: Node): Promise<boolean> {
   const { members, joinProblem } = await node.consensus.status();
-  const { id, state, isCaughtUp, agreement } = node.status();
-  // A dispute stops the nodes, but must not stall the rollout of its fix.
-  const isCurrent = state === 'running' || (isCaughtUp === true && agreement !== 'diverged');
-  return isCurrent && !joinProblem && members.some((member) => member.id === id && member.isVoter);
+  const { id, state } = node.status();
+  return state === 'running' && !joinProblem && members.some((member) => member.id === id && member.isVoter);
 }

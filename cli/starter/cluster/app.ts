@@ -7,8 +7,10 @@ import { serve } from 'memoir/server';
 
 import type { Config } from '../config.ts';
 import { tokenLogin } from '../login.ts';
-import type { Run } from './definitions/effects.ts';
-import type { Releases } from './releases.ts';
+import { access } from './definitions/access.ts';
+import { commands } from './definitions/commands.ts';
+import { createEffects, type Run } from './definitions/effects.ts';
+import * as schema from './definitions/schema.ts';
 
 /** The outcomes of commands stay in memory, so that a retry runs only once. See "Capacity" in README.md. */
 export const outcomeOptions = {
@@ -19,7 +21,7 @@ export const outcomeOptions = {
 
 let quietUntil = 0;
 
-/** Receives warnings and background failures, such as a halted or diverged node. Send them to your error tracker. */
+/** Receives warnings and background failures, such as a halted node. Send them to your error tracker. */
 export function onError(error: unknown): void {
   // A full table can refuse thousands of commands, so log one of them a minute.
   const { code, isWarning } = (error ?? {}) as Partial<MemoirError>;
@@ -30,21 +32,15 @@ export function onError(error: unknown): void {
   console.error(error);
 }
 
-export async function openApp<K extends Consensus>(config: Config, releases: Releases, consensus: ConsensusPlan<K>) {
-  const [newest, previous] = releases;
+export async function openApp<K extends Consensus>(config: Config, consensus: ConsensusPlan<K>) {
   const run: Run = async (name, input, options) => {
     await opening; // an effect can be due while the node starts
     return handler.run(name, input, options);
   };
-  const effects = newest.createEffects(run);
-  // Releases that share their schema must share these objects too, or the activation converts all rows.
-  const previousEffects =
-    previous && previous.createEffects !== newest.createEffects ? previous.createEffects(run) : effects;
   const opening = openNode({
-    ...newest.definitions,
-    effects,
-    // The previous release runs until all members have the newest one.
-    ...(previous && { previous: { ...previous.definitions, effects: previousEffects } }),
+    ...schema,
+    commands,
+    effects: createEffects(run),
     consensus,
     log: fileLog({ dir: join(config.dir, 'state') }),
     mode: config.mode,
@@ -53,8 +49,8 @@ export async function openApp<K extends Consensus>(config: Config, releases: Rel
   });
   const node = await opening;
   const handler = serve(node, {
-    ...newest.served,
-    ...(previous && { previous: previous.served }),
+    commands,
+    access,
     ...outcomeOptions,
     authenticate: tokenLogin(config.tokens),
     secret: config.secret, // lets a client resume on another node

@@ -13,14 +13,11 @@ import { openApp } from './app.ts';
 import { backUpNode } from './backup.ts';
 import { nodeConfig } from './node-config.ts';
 import { raftOf, watchCertificates } from './raft.ts';
-import { loadDraft, loadFrozen } from './releases.ts';
 import { startSubscriptions } from './subscriptions.ts';
 
 process.umask(0o077); // only this user can read the data
-const isDevelopment = process.argv.includes('--dev');
-const config = nodeConfig(isDevelopment);
-const releases = isDevelopment ? await loadDraft() : await loadFrozen();
-const { node, handler } = await openApp(config, releases, raftOf(config));
+const config = nodeConfig(process.argv.includes('--dev'));
+const { node, handler } = await openApp(config, raftOf(config));
 const stopRequested = new Promise((resolve) => process.on('SIGINT', resolve).on('SIGTERM', resolve));
 const control = await openControlSocket(node, { dir: join(config.dir, 'state') }); // for `memoir cluster`
 if (config.tlsDir) watchCertificates(node.consensus, config.tlsDir);

@@ -1,8 +1,6 @@
 import { join } from 'node:path';
 
 import { deployedConfig, developmentConfig, type Config } from '../config.ts';
-import { checksumOf } from './files.ts';
-import { DEFINITIONS } from './releases.ts';
 
 export interface NodeConfig extends Config {
   readonly id: string;
@@ -18,8 +16,7 @@ export function nodeConfig(isDevelopment: boolean, env = process.env): NodeConfi
   const members = Object.fromEntries(MEMBERS.split(',').map(parseMember));
   if (!Object.hasOwn(members, id)) throw new Error(`NODE_ID must be one of ${Object.keys(members).join(', ')}.`);
   const config = { ...base, id, members, adminPort: Number(ADMIN_PORT) };
-  // Development has no releases, so each version of the definitions gets a new cluster.
-  if (isDevelopment) return { ...config, dir: join(base.dir, checksumOf(DEFINITIONS), id) };
+  if (isDevelopment) return { ...config, dir: join(base.dir, id) };
   if (!TLS_DIR) throw new Error('Set TLS_DIR to a folder with the files from "npm run certificates".');
   return { ...config, tlsDir: TLS_DIR };
 }

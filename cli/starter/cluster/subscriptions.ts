@@ -6,7 +6,7 @@ type App = Awaited<ReturnType<typeof openApp>>;
 export function startSubscriptions(_node: App['node']): void {}
 
 // For example, a search index: see node_modules/memoir/docs/changes/subscriptions.md. Also add
-// `export const subscriptions = ['search'];` to definitions/schema.ts, so that only the leader delivers.
+// `export const subscriptions = ['search'];` to definitions/schema.ts, so that one node delivers at a time.
 //   import { handleMessages } from 'memoir';
 //   import { onError } from './app.ts';
 //   export function startSubscriptions({ store }: App['node']): void {

@@ -104,6 +104,8 @@ export interface StoreDefinitions {
   readonly loadedTables?: CurrentSchema['loadedTables'];
   readonly codecCheck?: RowObserver | undefined;
   readonly purityWatch?: StepWatch | undefined;
+  /** Replaces `purityWatch` for the migration steps. */
+  readonly stepWatch?: StepWatch;
   readonly projections?: readonly { readonly tables: ReadonlyMap<string, unknown> }[];
 }
 
@@ -118,6 +120,7 @@ export function currentSchema({
   loadedTables,
   codecCheck,
   purityWatch,
+  stepWatch = purityWatch,
   projections = [],
 }: StoreDefinitions): CurrentSchema {
   if (!isObject(migrate)) throw invalid('migrate', `must be { table: { 2: (row) => … } }, got ${show(migrate)}`);
@@ -142,7 +145,7 @@ export function currentSchema({
     releases,
     loadedTables,
     codecCheck,
-    purityWatch,
+    purityWatch: stepWatch,
   };
 }
 

@@ -150,8 +150,8 @@ function rowFaults(mapping: SchemaMapping, written: RowSchema, now: CurrentRowSc
 }
 
 /**
- * Returns the release history that relaxes the type checks. Undefined when a node converts its current state, because
- * all nodes must refuse the same releases, whatever their version of memoir.
+ * Returns the release history that relaxes the type checks. Undefined when an activation of memoir 0.13 or earlier
+ * converts the current state, because that entry must keep its outcome.
  */
 function releasesOf({ written, current: { releases } }: SchemaMapping): Releases | undefined {
   if (releases?.own.nodeRelease === undefined) return releases;

@@ -37,8 +37,8 @@ export function addRelease(before: SchemaHistory, definitions: Definitions, isIn
 }
 
 /**
- * Returns a node's release as recorded at activation, or undefined if it is not recorded. This keeps the history equal
- * on all nodes, even if they restart with different aliases, defaults or `drop`.
+ * For the entries of a node of memoir 0.13 or earlier: the release as its activation has recorded it, if it has. This
+ * keeps the history equal on all nodes, even if they restart with different aliases, defaults or `drop`.
  */
 function activated(history: SchemaHistory, definitions: Definitions): RecordedRelease | undefined {
   const number = definitions.nodeRelease;

@@ -39,7 +39,7 @@ export interface Definitions extends StoreSchema {
   readonly drop?: Drop | undefined;
   /** Undefined if it retires nothing. */
   readonly retired?: readonly string[] | undefined;
-  /** The number of a node's release. It is recorded once, as a new release even if an earlier one was the same. */
+  /** Only for the entries of a node of memoir 0.13 or earlier: the number of their release, which is recorded once. */
   readonly nodeRelease?: number | undefined;
   /** True if the release has upgrades, which must have run before its `drop` is recorded. */
   readonly hasUpgrades?: boolean;

@@ -106,12 +106,6 @@ export class Releases {
     this.#use({ history: inferHistory(schemas), recorded, newest: schemas.at(-1) });
   }
 
-  /** Switches to a node's next release, which has the same tables. @param written the store's schema until now */
-  continueAs({ nodeRelease, drop = [] }: Definitions, written: StoreSchema): void {
-    this.own = { ...this.own, nodeRelease, drop };
-    this.start([written]);
-  }
-
   /** Returns a copy for loading other data. Call `start` on it, and `adopt` it when the store switches to the data. */
   fork(): Releases {
     const forked = this.#forSameLog(this.own);
@@ -122,7 +116,7 @@ export class Releases {
 
   /** Initialises the history for a restore: from the log's history if that applies, otherwise from the snapshot. */
   startInPlaceOf(present: Releases, snapshot: StoreSchema): void {
-    // A node uses only the snapshot, so that all nodes agree. Its history is empty until the first activation.
+    // Old entries of a node use only the snapshot, so that all nodes agree. Before any activation, it has no history.
     if (this.own.nodeRelease !== undefined) return this.start(isWrittenBy(this.own, snapshot) ? [] : [snapshot]);
     this.start([snapshot]);
     const ofLog = present.#resolve();

@@ -23,7 +23,7 @@ export interface Release {
   readonly schema: string;
   /** A digest of its aliases, defaults, `drop`, `retired` and effects; absent if none are known. */
   readonly options?: string;
-  /** Its number in a cluster, if a node has activated it. */
+  /** Its number in a cluster, if a node of memoir 0.13 or earlier has activated it. */
   readonly number?: number;
   /** True if it is known only from the schema of a file. */
   readonly isInferred?: boolean;
@@ -95,12 +95,6 @@ export interface SchemaRecord {
   readonly ids: SchemaIds;
   /** The first release with this schema and its options; −1 if that is not known. */
   readonly release: number;
-}
-
-/** The number of the cluster's release that has written a schema; undefined if no node has. */
-export function nodeReleaseOf(schema: { readonly record?: SchemaRecord | undefined } | undefined): number | undefined {
-  const record = schema?.record;
-  return record?.history.releases[record.release]?.number;
 }
 
 export function emptyHistory(): SchemaHistory {

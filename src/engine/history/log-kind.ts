@@ -17,4 +17,15 @@ export interface LogKind extends StreamOrigins, Pick<OffsetHints, 'adviceFor'> {
   catchUp?(pacer: Pacer): Promise<void>;
   /** Answers `mayBeBehind` of views for a store that can see its source. Requires `catchUp`. */
   lacksBatches?(time: number): boolean;
+  /** Set for the store of a node. */
+  readonly node?: NodeLogKind;
+}
+
+export interface NodeLogKind {
+  /** The `index` and the `term` that the handler of the batch at an offset gets. */
+  entryAt(offset: number): { readonly index: number; readonly term: number };
+  /** Resolves when the node has caught up with a leader for the first time, or has stopped. */
+  whenStarted(): Promise<void>;
+  /** True if the error of a read ends with a deploy or its rollback. */
+  awaitsRelease(error: unknown): boolean;
 }

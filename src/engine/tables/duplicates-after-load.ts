@@ -12,7 +12,7 @@ export interface DuplicateKey extends UniqueConflict {
 
 /** Makes unique indexes record rows that may share a key with another row. */
 export function trackDuplicates({ tables }: Engine): void {
-  for (const { registry } of tables.values()) for (const index of registry.unique) index.possibleDuplicates = [];
+  for (const { registry } of tables.values()) for (const index of registry.unique) index.possibleDuplicates ??= [];
 }
 
 export function stopTrackingDuplicates({ tables }: Engine): void {

@@ -1,10 +1,13 @@
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
 import { compileCoder, valueCoder, type StoredValueCoder, type ValueCoder } from '../../codecs/schema/value-coder.js';
+import { shapeOf } from '../../codecs/shapes/shape-from-codec.js';
+import { shapeToJson } from '../../codecs/shapes/shape-json.js';
 import type { StandardSchema } from '../../codecs/standard-schema/standard-schema.js';
 import type { Codec } from '../../codecs/values/codec.js';
 import { MemoirError, type ErrorFields } from '../../platform/errors.js';
 import { purely } from '../../platform/runtime/purity-guard.js';
 import type { CommandOptions } from './command-types.js';
+import { hashOf } from './plain-hash.js';
 
 const NAME_BYTES_MAX = 255;
 const VERSION_MAX = 0xffff;
@@ -29,6 +32,8 @@ export interface InputEncoding {
 /** Encodes the inputs of a command, and decodes them in every version, converted to the current one. */
 export class CommandInputCoder {
   readonly version: number;
+  /** Differs between releases whose schemas for the current version have different shapes. */
+  readonly digest: number;
   /**
    * Decodes an input of a version from 1 to the current one.
    *
@@ -51,6 +56,7 @@ export class CommandInputCoder {
     if (!Number.isInteger(version) || version < 1 || version > VERSION_MAX)
       throw invalid(name, `version must be a whole number from 1 to ${VERSION_MAX}, got ${version}`);
     this.version = version;
+    this.digest = hashOf(shapeToJson(shapeOf(codec)));
     this.#name = name;
     this.#development = encoding.development;
     this.#current = compileCoder(codec, encoding.codec);

@@ -8,29 +8,17 @@ import { checkOptions, MemoirError } from '../../platform/errors.js';
 import { platform, startTimer } from '../../platform/platform.js';
 import type { ProjectionParts } from '../../projections/projections-feature.js';
 import type { GuardHandler } from '../../projections/rebuild-queues.js';
+import { checkCommand } from '../../txn/body-result.js';
 import type { EventParts } from '../events/events-feature.js';
 import type { CommandResult, CommandRunOptions } from './command-types.js';
 import type { CommandSettings } from './commands-feature.js';
-import { executeCall, type CallStore, type Executed, type Execution } from './execute-call.js';
+import { executeCall, type CallStore, type CallWork, type Executed, type Execution } from './execute-call.js';
 import { warnIfImpure } from './impure-commands.js';
-import {
-  callWithId,
-  checkCallLimits,
-  NODE_USER,
-  PLAIN_ID_PREFIX,
-  runInTransaction,
-  TIMEOUT_MS,
-  unknownCommand,
-} from './own-calls.js';
+import { callWithId, checkCallLimits, NODE_USER, PLAIN_ID_PREFIX, TIMEOUT_MS, unknownCommand } from './own-calls.js';
 import { Rejection, rejectionReason } from './rejection.js';
-import type { IdCall, PlainCall } from './run-once.js';
+import { infoOfCall, type Call, type IdCall, type PlainCall } from './run-once.js';
 
 type RunnerParts = EventParts & Pick<ProjectionParts, 'afterRebuilds'> & { readonly settings: CommandSettings };
-
-interface RunnerStore extends CallStore {
-  /** Only stores on a shared log have it. */
-  readonly sync: (() => Promise<void>) | undefined;
-}
 
 /** What has become of an attempt so far. */
 interface Progress {
@@ -41,44 +29,77 @@ interface Progress {
   failure?: { readonly error: unknown };
 }
 
+/** A call whose input is checked and encoded. */
+export interface EncodedCall {
+  readonly name: string;
+  readonly call: Call | PlainCall;
+  /** The version of the command that the input was encoded for. */
+  readonly version: number;
+  readonly input: Uint8Array;
+}
+
+/** A call that has its outcome, and the first error of its handler. */
+export interface Ended extends Executed {
+  readonly failure?: Progress['failure'] | undefined;
+}
+
+/** The store that a call runs on. */
+export interface CallHost extends CallStore {
+  /** Only stores on a shared log have it. */
+  readonly sync?: (() => Promise<void>) | undefined;
+  /** Gets the first error of the handler, before its refusal is committed. */
+  onFailure?(error: unknown): void;
+}
+
 export class CommandRunner {
   readonly #parts: RunnerParts;
-  readonly #store: RunnerStore;
+  readonly #inputs: CommandSettings['commandInputs'];
   /** A call without an id gets a unique one, from which `newId` and `idFor` derive their UUIDs. */
   readonly #idPrefix = `${PLAIN_ID_PREFIX}${platform.lineage()}:`;
   #count = 0;
 
-  constructor(parts: RunnerParts, store: RunnerStore) {
+  constructor(parts: RunnerParts, inputs = parts.settings.commandInputs) {
     this.#parts = parts;
-    this.#store = store;
+    this.#inputs = inputs;
   }
 
-  async run(name: string, input: unknown, options: CommandRunOptions = {}): Promise<CommandResult<unknown>> {
-    const { commands, commandInputs } = this.#parts.settings;
+  /** @throws `OptionInvalid`, `RowInvalid` */
+  encode(name: string, given: unknown, options: CommandRunOptions): EncodedCall {
+    const { commands } = this.#parts.settings;
     if (!commands.has(name)) throw unknownCommand(name, [...commands.keys()]);
     checkOptions('the call', options, ['timeoutMs', 'signal', 'id']);
-    checkInputSize(`the input of ${name}`, input);
-    const bytes = commandInputs.get(name)!.encode(input);
-    const call = this.#callOf(name, input, options.id);
+    checkInputSize(`the input of ${name}`, given);
+    const inputs = this.#inputs.get(name)!;
+    const input = inputs.encode(given);
+    return { name, call: this.#callOf(name, given, options.id), version: inputs.version, input };
+  }
+
+  /** @param work default: the handler of the command */
+  execute(
+    encoded: EncodedCall,
+    options: Omit<CommandRunOptions, 'id'>,
+    host: CallHost,
+    work?: CallWork,
+  ): Promise<Ended> {
     const { timeoutMs = TIMEOUT_MS, signal } = options;
     checkCallLimits(timeoutMs, signal);
 
     // Each attempt has the whole timeout, so one that begins at the end of a wait still gets its outcome.
-    const attempt = async (guard?: GuardHandler): Promise<CommandResult<unknown>> => {
+    const attempt = async (guard?: GuardHandler): Promise<Ended> => {
       const deadline = new Cancellation();
       const progress: Progress = { deadline, hasRun: false, hasSynced: false };
-      const own = this.#executionOf(name, call, bytes, progress);
+      const own = this.#executionOf(encoded, progress, host, work);
       const execution: Execution = guard === undefined ? own : { ...own, run: (tx) => guard(() => own.run(tx)) };
       const abort = (): void => deadline.abort();
       const stops = [startTimer(timeoutMs, abort), onAbort(signal, abort)];
       try {
-        const executed = await unlessAborted(executeCall(this.#store, execution), deadline, () => endedEarly(progress));
-        return resultOf(executed, progress);
+        const executed = await unlessAborted(executeCall(host, execution), deadline, () => endedEarly(progress));
+        return { offset: executed.offset, result: executed.result, failure: progress.failure };
       } finally {
         for (const stop of stops) stop();
       }
     };
-    return await (this.#parts.afterRebuilds?.(NODE_USER.id, attempt, { signal, timeoutMs }) ?? attempt());
+    return this.#parts.afterRebuilds?.(String(encoded.call.user.id), attempt, { signal, timeoutMs }) ?? attempt();
   }
 
   #callOf(name: string, input: unknown, id: unknown): IdCall | PlainCall {
@@ -88,28 +109,40 @@ export class CommandRunner {
     throw new MemoirError('OptionInvalid', 'a command with an id needs sessionTables() among the tables of the store');
   }
 
-  #executionOf(name: string, call: IdCall | PlainCall, bytes: Uint8Array, progress: Progress): Execution {
-    const { commands, commandInputs, callRecorder, development, warn } = this.#parts.settings;
+  #executionOf(encoded: EncodedCall, progress: Progress, host: CallHost, work: CallWork | undefined): Execution {
+    const { name, call, version, input } = encoded;
+    const { settings, logKind, committer } = this.#parts;
+    const { commands, callRecorder, development, warn } = settings;
     const definition = commands.get(name)!;
-    const inputs = commandInputs.get(name)!;
+    const inputs = this.#inputs.get(name)!;
     // Each run decodes its own input, since a handler may modify it and then run again.
-    const decode = (): unknown => inputs.decode(inputs.version, bytes);
+    const decode = (): unknown => inputs.decode(version, input);
+    const record = work ? undefined : callRecorder?.record(name, call, call.refusal ? undefined : decode());
+    const entryNow = () => logKind.node?.entryAt(committer.head + 1);
+    const recorded = record && entryNow();
     return {
       name,
       call,
-      record: callRecorder?.record(name, call, decode()),
+      record: recorded ? { ...record, entry: recorded } : record,
+      acceptedMeta: work?.acceptedMeta,
+      rejectedMeta: work?.rejectedMeta,
       run(tx) {
         if (progress.deadline.aborted) throw new MemoirError('Aborted', 'the call has ended');
         progress.hasRun = true;
-        const run = (): unknown => runInTransaction(tx, definition, decode(), call.id);
+        if (work !== undefined) return work.run(tx);
+        const entry = entryNow();
+        const info = infoOfCall({ ...call, user: { ...call.user } }, tx.at, entry?.index, entry?.term);
+        const run = (): unknown => checkCommand(tx, definition.handler(tx as never, decode() as never, info));
         return development ? warnIfImpure(warn, { name, definition }, run) : run();
       },
       sync: () => {
         if (progress.hasSynced) return undefined;
         progress.hasSynced = true;
-        return this.#store.sync?.();
+        return host.sync?.();
       },
-      onFailure(error) {
+      onFailure(thrown) {
+        const error = work?.explain?.(thrown) ?? thrown;
+        if (progress.failure === undefined) host.onFailure?.(error);
         progress.failure ??= { error };
         return error;
       },
@@ -120,12 +153,15 @@ export class CommandRunner {
 }
 
 /** @throws the `Rejection` of a call that was refused */
-function resultOf({ offset, result }: Executed, { failure }: Progress): CommandResult<unknown> {
+export function resultOfCall({ offset, result, failure }: Ended): CommandResult<unknown> {
   const { kind, value, refusal } = result;
   // A reused id belongs to another command, so its refusal is no earlier outcome.
   const mark = kind === 'repeated' && refusal?.reason !== 'IdReused' ? { repeated: true as const } : undefined;
   if (refusal === undefined) return { value, offset, ...mark };
-  const { code, data, userMessage } = refusal;
+  const { code, data, userMessage, reason } = refusal;
+  // The command may have been accepted, which a Rejection would deny.
+  if (reason === 'ResultDeleted')
+    throw Object.assign(new MemoirError('OffsetCompacted', refusal.message!, { reason }), { data });
   const own = kind === 'new' ? failure : undefined;
   const message = own === undefined ? (refusal.message ?? code) : rejectionReason(own.error).message;
   // The cause has the stack of a handler's bug.

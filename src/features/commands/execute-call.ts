@@ -29,6 +29,12 @@ export interface CallStore {
   requireConfirmation(body: Body): boolean;
 }
 
+/** What a call does in its transaction. */
+export interface CallWork extends Pick<Execution, 'run' | 'acceptedMeta' | 'rejectedMeta'> {
+  /** Replaces an error of the transaction before it becomes the outcome. */
+  readonly explain?: (error: unknown) => unknown;
+}
+
 export interface Execution {
   readonly name: string;
   readonly call: Call | PlainCall;

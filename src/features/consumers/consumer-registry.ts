@@ -63,6 +63,8 @@ export interface ConsumerTerm {
 /** The named consumers of a store. */
 export interface ConsumerRegistry extends EditablePositions {
   claim(request: ConsumerRequest): ConsumerClaim;
+  /** On a node, whether another node can take the name over. */
+  isShared?(name: string): boolean;
   list(): readonly ConsumerPosition[];
   remove(name: string): Promise<void>;
   /**

@@ -1,6 +1,5 @@
 import type { Feed } from '../../log/memory/feed.js';
 import type { OnError } from '../../log/streams/guarded-subscriber.js';
-import { RELAY } from '../../log/streams/relay.js';
 import { STREAM_OPTIONS, type AnyStreamOptions, type Streams } from '../../log/streams/streams.js';
 import type { Subscribers } from '../../log/streams/subscribers.js';
 import { detached } from '../../platform/async/async-context.js';
@@ -45,10 +44,7 @@ export class Consumers {
       if (this.#pendingWriters.length === 0 || this.isFull) return;
       for (const wake of this.#pendingWriters.splice(0)) wake();
     };
-    const { streams, feed, subscribers } = this.#parts;
-    const onEnd = options[RELAY]?.onEnd;
-    let failure: unknown;
-    const onError = onEnd === undefined ? this.#parts.onError : (error: unknown) => void (failure = error);
+    const { streams, feed, subscribers, onError } = this.#parts;
     const cursor = streams.cursor(rest);
     const calls = new HangWatch<number>(STUCK_MS, (offset, ms) => this.#warnOfHang(label, offset, ms));
     const consumer = new Consumer({ cursor, pending, handler, calls, onError, onRoom });
@@ -56,8 +52,6 @@ export class Consumers {
     consumer.onEnd(feed.add(consumer));
     consumer.onEnd(subscribers.add('consume', label, () => consumer.offset));
     consumer.onEnd(() => this.blocking.delete(consumer));
-    // Wait a microtask, because a failing consumer closes before it reports its error.
-    if (onEnd !== undefined) consumer.onEnd(() => void Promise.resolve().then(() => onEnd(failure)));
     if (consumer.blocks) this.blocking.add(consumer);
     detached(() => consumer.pump());
     return consumer;

@@ -1,3 +1,5 @@
+import type { LogKind } from '../../engine/history/log-kind.js';
+import { isSameLog } from '../../log/lineage.js';
 import type { ConsumerPosition, ConsumerStatus } from '../../log/byte-log.js';
 import type { Log } from '../../log/log.js';
 import type { Retention } from '../../engine/history/retention.js';
@@ -7,6 +9,7 @@ import type { HoldLimit, PositionPatch } from './consumer-registry.js';
 export interface NamedConsumerParts {
   readonly log: Log;
   readonly retention: Retention;
+  readonly logKind: LogKind;
   readonly settings: { readonly pinnedBytesMax: number };
 }
 
@@ -127,7 +130,10 @@ export class NamedConsumer {
 
   /** The store was restored. @param isReplaced false if the log has only skipped ahead */
   restore(isReplaced: boolean): void {
-    if (isReplaced) this.#enter('invalid');
+    const { log, logKind } = this.#parts;
+    const continues = logKind.node !== undefined && this.#status !== 'invalid' && continuesOnNode(this.position, log);
+    if (continues) this.#lineage = log.lineage;
+    if (isReplaced && !continues) this.#enter('invalid');
     else if (this.#status === 'held' && !this.#canBeHeld) this.#enter('released');
   }
 
@@ -167,4 +173,9 @@ export class NamedConsumer {
   #refuseIfFollowing(): void {
     if (this.#isFollowing) throw followingError(this.#name);
   }
+}
+
+/** On a node, a position stays valid when an empty folder joins its cluster, and through a recovery. */
+export function continuesOnNode({ lineage, offset }: ConsumerPosition, log: Pick<Log, 'lineage' | 'head'>): boolean {
+  return offset === 0 || (offset <= log.head && isSameLog(lineage, log.lineage));
 }

@@ -3,11 +3,9 @@ import type { StoreParts } from '../../core/store-parts.js';
 import { noConsumerError, noStartError, unsavedChangeError } from './consumer-errors.js';
 import type { LogAppender } from '../../txn/commit/log-appender.js';
 import {
-  holdLimitOf,
   type ConsumerClaim,
   type ConsumerRegistry,
   type ConsumerRequest,
-  type HoldLimit,
   type PositionEdit,
 } from './consumer-registry.js';
 import { localClaim } from './local-claim.js';
@@ -73,11 +71,16 @@ export class NamedConsumers implements ConsumerRegistry {
       this.#saver.saveSoon();
     let stamp = log.stamp();
     const reset = (): void => {
-      for (const consumer of this.#consumers.values()) consumer.restore(stamp.hasDiverged);
+      this.onRestore(stamp.hasDiverged);
       stamp = log.stamp();
-      if (this.#consumers.size > 0) this.#saver?.saveSoon();
     };
     feed.add({ reset });
+  }
+
+  /** @param isReplaced false if the log has only skipped ahead, or was empty and has got another lineage */
+  onRestore(isReplaced: boolean): void {
+    for (const consumer of this.#consumers.values()) consumer.restore(isReplaced);
+    if (this.#consumers.size > 0) this.#saver?.saveSoon();
   }
 
   list(): readonly ConsumerPosition[] {
@@ -115,9 +118,10 @@ export class NamedConsumers implements ConsumerRegistry {
   }
 
   /** Stores a copy of a position that is maintained elsewhere, so that it pins batches here and is listed. */
-  mirror(position: Omit<ConsumerPosition, keyof HoldLimit>, limit = holdLimitOf(this.#parts!)): void {
-    const known = this.#consumers.get(position.name);
-    this.#add(position.name, new NamedConsumer(this.#parts!, { ...position, ...limit }));
+  mirror(name: string, position: ConsumerPosition | undefined): void {
+    const known = this.#consumers.get(name);
+    if (position === undefined) this.#consumers.delete(name);
+    else this.#add(name, new NamedConsumer(this.#parts!, checkedPosition(position, this.#parts!.log)));
     known?.remove();
     this.#saver?.saveLater();
   }
@@ -166,6 +170,9 @@ export class NamedConsumers implements ConsumerRegistry {
 }
 
 /** Marks a stored position as invalid if the log does not have its history. */
-export function checkedPosition(position: ConsumerPosition, { lineage, head }: ReadableLog): ConsumerPosition {
+export function checkedPosition(
+  position: ConsumerPosition,
+  { lineage, head }: Pick<ReadableLog, 'lineage' | 'head'>,
+): ConsumerPosition {
   return position.lineage === lineage && position.offset <= head ? position : { ...position, status: 'invalid' };
 }

@@ -7,7 +7,7 @@ import { refusePromise } from '../../platform/async/promises.js';
 import { backoffMs } from '../../platform/scheduling/backoff.js';
 import type { AnyEvent } from '../../log/batch.js';
 import type { EffectDefinition } from './effect.js';
-import { LEFT_PREFIX, storedEvent } from '../events/stored-event.js';
+import { storedEvent } from '../events/stored-event.js';
 import type { Erasures, ErasuresSince } from '../../log/erasure/erasures.js';
 import { CRASHES_MAX, type CrashGuard } from './crash-guard.js';
 import { isDue, type DeliveryQueue, type QueuedDelivery } from './delivery-queue.js';
@@ -256,13 +256,10 @@ export class EffectRunner {
     return backoffMs({ ...this.#parts.definition.retry, jitter: 'equal' }, attempt - 1);
   }
 
-  async #park(key: string, { error, isFinal }: Failure, attempts: number, erased: ErasuresSince): Promise<void> {
+  async #park(key: string, { error }: Failure, attempts: number, erased: ErasuresSince): Promise<void> {
     const { definition, recorder, owner, onError } = this.#parts;
     const { name } = definition;
-    // On a node, tag deliveries that this release cannot handle. Unlike a store, a cluster cannot leave them pending
-    // for a newer release, because a rollback itself counts as the newest release.
-    const prefix = isFinal && owner === 'node' ? LEFT_PREFIX : '';
-    const text = (): string => prefix + storedMessage(error, erased);
+    const text = (): string => storedMessage(error, erased);
     // If parking is not recorded, the delivery is due again when the store is next opened.
     if (!(await recorder.record({ key, parked: { attempts, error: text } }))) return;
     const times = attempts === 1 ? 'its only attempt' : `${attempts} attempts`;

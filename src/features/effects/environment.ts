@@ -51,7 +51,7 @@ export function requireEnvironmentFor(what: OutsideWork, settings: EnvironmentSe
   );
 }
 
-/** Records the environment with the next batch, if the log has none. In a cluster, the leader records it instead. */
+/** Records the environment with the next batch, if the log has none. A state machine needs an entry for it. */
 export function addEnvironment({ transactions, settings: { environment, machine } }: Needed): void {
   if (environment === undefined || machine !== undefined) return;
   transactions.hooks.add('stamp', (tx) => {

@@ -68,7 +68,7 @@ export class OutboxControl implements StoreEffects {
     return this.#parts.idle();
   }
 
-  /** Records the deliveries from before the restore as done. Nodes of every version can apply that change. */
+  /** Records the deliveries from before the restore as done. */
   async #discardRestored(effect: string, former: string): Promise<void> {
     const { reader, writer } = this.#parts;
     const outcomes = reader

@@ -24,11 +24,11 @@ export interface OutboxHost {
   readonly writer: OutboxLog;
   /** No handler runs while this claim is not valid. */
   readonly claim?: LogClaim | undefined;
-  /** How long `close` waits for running handlers before it tells them to stop, and how long after that, in ms. */
-  readonly closeWaits: { readonly finishMs: number; readonly stopMs: number };
-  /** The timer for these waits. Default: that of the platform. */
-  readonly wait?: typeof platform.wait;
 }
+
+/** How long `close` waits for running handlers before it tells them to stop, and how long after that, in ms. */
+const FINISH_MS = 5000;
+const STOP_MS = 1000;
 
 /** How long `close` waits for the release of its effect leases to be written to the log, in ms. */
 const HANDOVER_MS = 5000;
@@ -200,10 +200,9 @@ export class OutboxProcessor implements Listener {
       catchUp.stop();
     }
     const finished = Promise.all(this.#effects.map(async ({ runner }) => runner.finish()));
-    const { finishMs, stopMs } = this.#host.closeWaits;
-    await settlesWithin(finishMs, finished, this.#host.wait);
+    await settlesWithin(FINISH_MS, finished);
     this.#stop();
-    await settlesWithin(stopMs, finished, this.#host.wait);
+    await settlesWithin(STOP_MS, finished);
     if (this.#lease !== undefined) await settlesWithin(HANDOVER_MS, this.#lease.close());
     for (const { recorder } of this.#effects) recorder.stop();
     this.#isClosed = true;

@@ -1,3 +1,4 @@
+import { MemoirError } from '../../platform/errors.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import { changeOf } from '../../txn/writes/row-change.js';
 import type { StoreWriter } from '../../core/store-writer.js';
@@ -5,7 +6,7 @@ import type { AnyChange } from '../../log/batch.js';
 import type { EffectParts } from './effects-feature.js';
 import { applyOutboxChange, type OutboxChange } from './outbox-change.js';
 
-/** Where the changes of an outbox go: to the log of a store, or to that of a cluster. */
+/** Where the changes of an outbox go. */
 export interface OutboxLog {
   /**
    * Resolves when the change is in the log.
@@ -19,7 +20,7 @@ export interface OutboxLog {
   readonly hasFailed?: boolean;
 }
 
-type Needed = Pick<EffectParts, 'transactions' | 'outbox' | 'committer'>;
+type Needed = Pick<EffectParts, 'transactions' | 'outbox' | 'committer' | 'logKind'>;
 
 /** Commits changes of the outbox, which transactions of users cannot write. */
 export class OutboxWriter implements OutboxLog {
@@ -35,13 +36,16 @@ export class OutboxWriter implements OutboxLog {
     return this.#parts.committer.hasFailed === true;
   }
 
+  /** A node refuses writes while its leader changes. */
+  readonly isExpected = (error: unknown): boolean =>
+    this.#parts.logKind.node !== undefined && error instanceof MemoirError && error.code === 'LogRefused';
+
   async commit(effect: string, change: () => OutboxChange): Promise<void> {
     await this.write(effect, (tx) => applyOutboxChange(tx, this.#parts.outbox!.outbox, effect, change()));
   }
 
   /**
-   * Commits an outbox write that is not an `OutboxChange`, and that state machines therefore do not support. If `work`
-   * throws, nothing is written.
+   * Commits any write of the outbox. If `work` throws, nothing is written.
    *
    * @param effect recorded in the `meta` of the batch
    */

@@ -20,8 +20,6 @@ interface Sharing {
   readonly election: { readonly changes: Observable<{ readonly role: string }>; readonly hasDeposed: boolean };
 }
 
-const CLOSE_WAITS = { finishMs: 5000, stopMs: 1000 };
-
 /**
  * @param isActive false if another process runs the effects for now
  * @param isAfterCrash true if the previous writer has not closed the log
@@ -33,7 +31,8 @@ export function startEffects(
   isAfterCrash = false,
 ): OutboxProcessor | undefined {
   if (parts.outbox === undefined) return undefined;
-  const host = { owner: 'store', writer: new OutboxWriter(parts, writer), closeWaits: CLOSE_WAITS } as const;
+  const owner = parts.logKind.node === undefined ? 'store' : 'node';
+  const host = { owner, writer: new OutboxWriter(parts, writer) } as const;
   const processor = new OutboxProcessor(parts, parts.outbox, { ...host, claim: writer.claim });
   processor.setActive(isActive, isAfterCrash);
   return processor;

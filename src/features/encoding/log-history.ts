@@ -45,8 +45,13 @@ export async function recordRelease(log: ByteLog, schema: WrittenSchema): Promis
   const own = schemaInNotes(schema.notes).record;
   const stored = newest && schemaInNotes(newest.notes).record;
   const added = (own?.history.releases.length ?? 0) - (stored?.history.releases.length ?? 0);
-  const isOtherWriter = own?.release !== stored?.release || schema.notes[WRITER_NOTE] !== newest?.notes[WRITER_NOTE];
-  if (added > 0 || (added === 0 && isOtherWriter)) await log.recordSchema?.(schema);
+  if (added > 0 || (added === 0 && !isSameRelease(schema, newest))) await log.recordSchema?.(schema);
+}
+
+/** True if two schemas of one log were written by the same release, with the same projections. */
+export function isSameRelease(one: WrittenSchema, other: WrittenSchema | undefined): boolean {
+  const releaseOf = (schema: WrittenSchema | undefined) => schema && schemaInNotes(schema.notes).record?.release;
+  return releaseOf(one) === releaseOf(other) && one.notes[WRITER_NOTE] === other?.notes[WRITER_NOTE];
 }
 
 /** The schema of the release that has written to a log, or opened it, last. */

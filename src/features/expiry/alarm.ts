@@ -45,6 +45,7 @@ export class Alarm implements Listener {
   #failures = 0;
   #isRunning = false;
   #isClosed = false;
+  #waiting: Promise<void> | undefined;
   /** Due work is paused until this time, by the store's clock. */
   #resumeAt = -Infinity;
 
@@ -94,6 +95,14 @@ export class Alarm implements Listener {
     this.#cancel = platform.after(Math.min(ms, CHECK_MS), this, (alarm) => void alarm.#run());
   }
 
+  /** It uses no timer, so that a test with fake timers need not advance them again. */
+  #onWritable(): void {
+    this.#waiting = undefined;
+    if (this.#isRunning || this.#isClosed || !this.#isWritable()) return;
+    this.#cancel();
+    void this.#run();
+  }
+
   async #run(): Promise<void> {
     try {
       await this.#runDue();
@@ -116,6 +125,10 @@ export class Alarm implements Listener {
     let pauseMs = 0;
     if (!this.#isWritable()) {
       pauseMs = WRITABLE_MS;
+      this.#waiting ??= this.#writer.whenWritable?.().then(
+        () => this.#onWritable(),
+        () => undefined,
+      );
     } else if (work.next() <= now) {
       try {
         const committed = work.runDue(time);

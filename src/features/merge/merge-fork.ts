@@ -94,7 +94,7 @@ async function runMerge(call: MergeCall, writer: StoreWriter): Promise<unknown> 
   if (link.replayLater === undefined || attempts.offset !== undefined) return run(theirs, writer);
   const later = await link.replayLater(theirs, { catchUp, signal });
   try {
-    const atOnce = { transact: writer.transactInCommit ?? parent.transactions.run.bind(parent.transactions) };
+    const atOnce = { transact: parent.transactions.run.bind(parent.transactions) };
     const work = (): unknown => run(later.result(), atOnce);
     return await afterLaterBatches(later, parent.committer, dryRun ? undefined : writer, work);
   } finally {

@@ -58,7 +58,9 @@ export function previewMerge(parts: MergeParts, writer: StoreWriter, merge: Merg
   };
   const { id, meta } = merge.options;
   const { changes, events, violations } = dryRun(parts, body, { id, meta }) as DryRun<Tables, unknown>;
-  return { changes, events, ...found, violations: [...violations, ...refusalOf(writer)] };
+  // Any node previews what the leader would do.
+  const refusals = parts.logKind.node === undefined ? refusalOf(writer) : [];
+  return { changes, events, ...found, violations: [...violations, ...refusals] };
 }
 
 /** Why the store accepts no transaction now, for example because another process writes alone. */

@@ -53,6 +53,7 @@ export class FullPast implements PastSource {
   }
 
   awaitsRebuild(error: unknown): boolean {
+    if (this.#parts().logKind.node?.awaitsRelease(error) === true) return true;
     const projection = staleProjectionOf(error);
     return projection !== undefined && this.#parts().rebuilds.isAwaited(projection);
   }

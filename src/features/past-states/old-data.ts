@@ -24,10 +24,9 @@ import { Loading, missError, type Loader, type QueryCheck } from '../../txn/load
 import { erasedQueryConflict } from '../../txn/metadata/erases.js';
 import type { AnyTransactOptions } from '../../txn/transaction-runner.js';
 import { PublicTransaction, type OpenTransaction } from '../../txn/transaction.js';
-import type { EventSettings } from '../events/events-feature.js';
 import { SlicedRead } from './sliced-read.js';
 
-type LoaderParts = StoreParts & { readonly settings: Pick<EventSettings, 'events'> };
+type LoaderParts = StoreParts & { readonly settings: { readonly events: ReadonlyMap<string, unknown> } };
 
 /** Data that an attempt needs, and that only the log has. */
 interface Miss {

@@ -38,6 +38,8 @@ export interface StoredRecording {
   readonly partialUser?: true;
   /** Set for `run` of a store or a node without an id: its answer is not stored. */
   readonly direct?: true;
+  /** In a cluster: what the handler has got. */
+  readonly entry?: { readonly index: number; readonly term: number };
   readonly input?: unknown;
   /** See `propertyOrder`. */
   readonly order?: readonly number[] | undefined;

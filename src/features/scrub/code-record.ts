@@ -23,7 +23,7 @@ export class CodeRecord {
 
   constructor(parts: ProjectionParts) {
     this.#parts = parts;
-    // The text can differ between the builds of one release, and the nodes of a cluster must write equal batches.
+    // The text can differ between the builds of one release, and state machines must write equal batches.
     if (parts.projector !== undefined && parts.settings.machine === undefined)
       parts.transactions.hooks.add('stamp', (tx) => tx.offset > SHORT_LOG_MAX && this.#stamp(tx));
   }
@@ -67,12 +67,6 @@ export class CodeRecord {
     this.#due = this.#due.filter(([other]) => other !== entry[0]);
     tx.setSequence(...entry);
   }
-}
-
-/** True if only the scrub can tell whether a new text or new codecs need other rows. */
-export function hasOtherCode(next: ProjectionDefinition, previous: readonly ProjectionDefinition[]): boolean {
-  const old = previous.find(({ name, version }) => name === next.name && version === next.version);
-  return old !== undefined && entryOf(old)[1] !== entryOf(next)[1];
 }
 
 function entryOf(definition: ProjectionDefinition): SequenceEntry {

@@ -41,6 +41,7 @@ export type ProblemReason =
   | 'OutOfOrder'
   | 'IdReused'
   | 'CommandExpired'
+  | 'ResultDeleted'
   | 'ReadOnly'
   | 'RebuildFailed'
   | 'NodeHalted'

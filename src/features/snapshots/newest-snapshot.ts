@@ -51,7 +51,9 @@ export async function loadNewestSnapshot(
       bytes = await durableLog.shelf.open(offset);
       // After a failure, the rows must prove to be intact before a newer snapshot is set aside.
       const defersRows = canMerge && last === undefined && durableLog.head - offset > MERGE_THRESHOLD.batches;
-      const options = { ...parts, guards: parts.rules, sliceMs: SLICE_MS, isOwn: true, defersRows };
+      // Later batches may remove the duplicates of an index that has become unique, so the caller checks after them.
+      const allowsDuplicates = offset < durableLog.head;
+      const options = { ...parts, guards: parts.rules, sliceMs: SLICE_MS, isOwn: true, defersRows, allowsDuplicates };
       const reading = { codec, sliceMs: SLICE_MS };
       const { snapshot, loaded } = await (tables?.offset === offset
         ? LoadedState.around(tables, bytes, reading, createEngine(), options)

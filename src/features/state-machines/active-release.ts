@@ -1,4 +1,4 @@
-// The active release of a cluster is part of its state: its number, and a digest of each of its definitions. The
+// Up to memoir 0.13, the state of a cluster had its active release: a number, and a digest of each definition. The
 // digests are stored data, so the way they are computed must not change. See docs/internals/format.md.
 
 import type { IndexDefinition } from '../../codecs/definitions/index-definition.js';

@@ -68,30 +68,7 @@ export function warnOfDroppedData(
   }
 }
 
-/** The tables and fields of a standalone store, including undefined ones, that a state machine would drop. */
-export function partsLostFromStore(settings: EncodingParts['settings'], written: StoreSchema): readonly DroppedPart[] {
-  const mapping = SchemaMapping.of(written, currentSchema(settings));
-  const since = written.record?.history.releases.length ?? 0;
-  const defined = new Set(written.tables.map(({ name }) => mapping.identityOf('tables', name)));
-  const isNewDrop = ({ dropped = -1 }: Identity): boolean => dropped >= since;
-  const kept = mapping.history.tables.filter(
-    (one) => isNewDrop(one) && !defined.has(one) && !one.name.startsWith('memoir.'),
-  );
-  return [...newlyDroppedParts(settings, written), ...kept.map(({ name }) => ({ table: name }))];
-}
-
-/** The stored tables and fields that a machine drops, except fields that earlier drops or migrations have removed. */
-function newlyDroppedParts(settings: EncodingParts['settings'], written: StoreSchema): readonly DroppedPart[] {
-  const since = written.record?.history.releases.length ?? 0;
-  return droppedParts(settings, written, ({ dropped = -1, version }, stored) => dropped >= since && version === stored);
-}
-
-/** The dropped tables and fields. @param counts filters the dropped fields, given their table's stored version */
-function droppedParts(
-  settings: EncodingParts['settings'],
-  written: StoreSchema,
-  counts: (field: Identity, version: number) => boolean = () => true,
-): readonly DroppedPart[] {
+function droppedParts(settings: EncodingParts['settings'], written: StoreSchema): readonly DroppedPart[] {
   const mapping = SchemaMapping.of(written, currentSchema(settings));
   return written.tables.flatMap((stored): DroppedPart[] => {
     const { name: table, version } = stored;
@@ -101,16 +78,16 @@ function droppedParts(
     const now = mapping.tableOf(table);
     // A migration step can move a field, and a projection can compute it again.
     if (now?.version !== version || now.isDerived === true) return [];
-    return droppedFields(mapping.identityOf('tables', table), (field) => counts(field, version)).map((path) => ({
+    return droppedFields(mapping.identityOf('tables', table)).map((path) => ({
       table,
       path,
     }));
   });
 }
 
-function droppedFields(parent: Identity | undefined, counts: (field: Identity) => boolean): readonly string[] {
+function droppedFields(parent: Identity | undefined): readonly string[] {
   return (parent?.fields ?? []).flatMap((field) => {
-    if (field.dropped !== undefined) return counts(field) ? [field.name] : [];
-    return droppedFields(field, counts).map((path) => `${field.name}.${path}`);
+    if (field.dropped !== undefined) return [field.name];
+    return droppedFields(field).map((path) => `${field.name}.${path}`);
   });
 }

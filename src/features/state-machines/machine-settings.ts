@@ -1,6 +1,5 @@
 import type { OutcomeRules } from '../../core/outcome-rules.js';
 import type { HaltCommand } from '../events/stream-state/local-stream.js';
-import type { EffectsNode } from './machine-effects.js';
 import type { MachineSetup } from './machine-setup.js';
 import type { UnrecordedRules } from './recorded-rules.js';
 
@@ -15,8 +14,6 @@ export const DROP_UNDEFINED = 'all' as never;
 
 /** What a state machine tells its store. */
 export interface MachineSettings {
-  /** Only a machine that a node runs has this property. */
-  readonly node?: EffectsNode | undefined;
   readonly halt: HaltCommand;
   readonly rules: OutcomeRules;
   /** Set if the machine has no release, and so takes its rules from its log. It then changes the fields of `rules`. */
@@ -25,11 +22,11 @@ export interface MachineSettings {
   readonly lineage: string | undefined;
   /** Set for a machine of `createFsm`, which checks what it restores. `lineage` is the program's option. */
   readonly bare?: { readonly lineage: string | undefined } | undefined;
-  /** True if a node runs the machine. A node may keep the history from before a rebuild of a projection. */
+  /** True if a node applies its old entries with the machine. Its folder has the history from before a rebuild. */
   readonly isHosted?: boolean;
   /** The number of the node's active release. The machine keeps a schema history only if this is set. */
   readonly release?: number | undefined;
-  /** The projections that apply only from the activation of the release on, or from a restored snapshot on. */
+  /** The projections that apply only from a restored snapshot on, or from an old activation on. */
   readonly skipBackfill?: readonly string[] | undefined;
   /** `online` if the active release has the leader build its projections from the log. */
   readonly rebuild?: 'online' | undefined;

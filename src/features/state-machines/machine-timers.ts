@@ -1,7 +1,6 @@
 import type { Meta } from '../../log/batch.js';
 import { PublicTransaction } from '../../txn/transaction.js';
 import type { EntryInfo } from '../commands/command-types.js';
-import { LEFT_PREFIX } from '../events/stored-event.js';
 import {
   checkDefinitionsOf,
   fireTimer,
@@ -10,7 +9,6 @@ import {
   parkTimer,
   storedMessage,
 } from '../timers/fire-timer.js';
-import { hasDefinitionsFor } from '../timers/left-timers.js';
 import { nextTimeOf } from '../timers/next-time.js';
 import { runCommandOf } from '../timers/run-command.js';
 import { commandOfTimer, type TimerRow } from '../timers/timer-row.js';
@@ -35,8 +33,6 @@ export interface DueTimer {
   /** Why this node lacks the definitions, although the leader has them. Parking it here would let the nodes diverge. */
   readonly mismatch: string | undefined;
   readonly hasCommand: boolean;
-  /** Notes that the command needs a projection that is being rebuilt. */
-  postpone(): void;
   /** Appends the batch of the entry, which parks the timer. Returns its offset. */
   park(cause: unknown, labels: { readonly id: string; readonly meta: Meta }): number;
 }
@@ -47,13 +43,9 @@ const FIRINGS_MAX = 256;
 /** What the entries that fire timers read and write in the store of a state machine. */
 export class MachineTimers {
   readonly #parts: TimerParts;
-  readonly #isHosted: boolean;
-  #postponed: TimerRow | undefined;
 
-  /** @param isHosted true if a node runs the machine. Its leader retries timers parked for lack of a definition */
-  constructor(parts: TimerParts, isHosted: boolean) {
+  constructor(parts: TimerParts) {
     this.#parts = parts;
-    this.#isHosted = isHosted;
   }
 
   /** When the first timer is due, in ms since 1970; Infinity if none waits. */
@@ -61,19 +53,9 @@ export class MachineTimers {
     return this.#parts.timerQueue.next();
   }
 
-  /** True if the first timer did not fire because of a rebuild. Only a hint for the leader: a restart forgets it. */
-  get isPostponed(): boolean {
-    return this.#postponed !== undefined && this.#postponed === this.#first(Number.MAX_SAFE_INTEGER);
-  }
-
   /** The firings of the first timers that are due at a time, in order. */
   firings(time: number): readonly Firing[] {
-    const { timerQueue, settings } = this.#parts;
-    return timerQueue.due(time, FIRINGS_MAX).map((row) => {
-      const firing = this.#firingOf(row, time);
-      if (firing.error === undefined || !this.#isHosted || hasDefinitionsFor(row, settings)) return firing;
-      return { ...firing, error: LEFT_PREFIX + firing.error };
-    });
+    return this.#parts.timerQueue.due(time, FIRINGS_MAX).map((row) => this.#firingOf(row, time));
   }
 
   #firingOf(row: TimerRow, time: number): Firing {
@@ -83,13 +65,6 @@ export class MachineTimers {
     } catch (error) {
       return { serial: row.serial, next: undefined, error: storedMessage(error) };
     }
-  }
-
-  /** The keys of timers that were parked for lack of a definition that this release has. */
-  leftKeys(): readonly string[] {
-    const { leftTimers } = this.#parts;
-    leftTimers.reset();
-    return leftTimers.take(Infinity);
   }
 
   retry(tx: object, key: string): void {
@@ -111,7 +86,6 @@ export class MachineTimers {
       meta: firingMeta(row),
       mismatch: error === undefined ? this.#definitionError(row) : undefined,
       hasCommand: commandOfTimer(row) !== undefined,
-      postpone: () => void (this.#postponed = row),
       park,
     };
   }

@@ -5,7 +5,7 @@ import type { Digests } from '../../log/system-catalog/active-release.js';
 import { definitionsIn } from '../../log/system-catalog/definitions.js';
 import { MemoirError } from '../../platform/errors.js';
 import { differences } from './active-release.js';
-import type { HostedParts } from './hosted-state.js';
+import type { MachineParts } from './machine-setup.js';
 import { isAddition, machineDigests, type MachineDefinitions } from './machine-digests.js';
 
 export interface Comparison {
@@ -18,12 +18,12 @@ export interface Comparison {
 }
 
 export class RecordedDefinitions {
-  readonly #parts: HostedParts;
+  readonly #parts: MachineParts;
   readonly #definitions: MachineDefinitions;
   #own: Digests | undefined;
   #compared: { readonly value: Comparison; readonly of: unknown } | undefined;
 
-  constructor(parts: HostedParts, definitions: MachineDefinitions) {
+  constructor(parts: MachineParts, definitions: MachineDefinitions) {
     this.#parts = parts;
     this.#definitions = definitions;
   }

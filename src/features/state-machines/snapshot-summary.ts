@@ -2,7 +2,6 @@ import { readBlocks, readHead } from '../../codecs/bytes/avro-container.js';
 import { ByteReader, readBranch } from '../../codecs/bytes/byte-reader.js';
 import { toMemoirError } from '../../codecs/bytes/value-error.js';
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
-import { nodeReleaseOf } from '../../codecs/schema-history/schema-history.js';
 import { readSequences } from '../../log/format/batch-coder.js';
 import { readSnapshotHeader } from '../../log/format/snapshot-decoder.js';
 import { activeReleaseIn, type ActiveRelease } from '../../log/system-catalog/active-release.js';
@@ -12,15 +11,13 @@ export interface SnapshotSummary {
   readonly offset: number;
   readonly codec: ByteCodec;
   readonly release: ActiveRelease;
-  /** The number of the release whose tables it has, if its schema records that. */
-  readonly writtenBy: number | undefined;
   readonly sequences: ReadonlyMap<string, number>;
 }
 
 /** Reads the beginning of a snapshot, without verifying the rest. @throws `Damaged`, `FormatUnknown` */
 export function summarizeSnapshot(bytes: Uint8Array, codecs: readonly ByteCodec[]): SnapshotSummary {
   try {
-    const { lineage, offset, codec, schema } = readSnapshotHeader(bytes, codecs);
+    const { lineage, offset, codec } = readSnapshotHeader(bytes, codecs);
     const reader = new ByteReader(bytes);
     const [first] = readBlocks(reader, readHead(reader).sync);
     const state = first?.data ?? reader;
@@ -29,7 +26,7 @@ export function summarizeSnapshot(bytes: Uint8Array, codecs: readonly ByteCodec[
     state.long();
     if (readBranch(state, 2) === 1) state.long();
     const sequences = new Map(readSequences(state));
-    return { lineage, offset, codec, sequences, release: activeReleaseIn(sequences), writtenBy: nodeReleaseOf(schema) };
+    return { lineage, offset, codec, sequences, release: activeReleaseIn(sequences) };
   } catch (error) {
     throw toMemoirError(error, 'the snapshot');
   }

@@ -1,5 +1,4 @@
 import type { Position } from '../../log/position.js';
-import type { Relay } from '../../log/streams/relay.js';
 import type { SafeSink } from '../../log/streams/safe-sink.js';
 import type { Steps } from '../../platform/async/steps.js';
 import { MemoirError } from '../../platform/errors.js';
@@ -35,16 +34,13 @@ export interface SubscriptionHost {
   /** Set only if the store writes to a log. */
   readonly durable?: DurableSubscribers;
   /** Stores the position. Set only for a named subscription on a store that writes to a log. */
-  readonly registry?: Pick<ConsumerRegistry, 'claim'>;
+  readonly registry?: Pick<ConsumerRegistry, 'claim' | 'isShared'>;
 }
 
 /** State shared by the subscribers of one Observable. It holds the position of an unnamed subscription. */
 export interface Source extends SubscriptionHost, Attempts {
   readonly settings: SubscriptionSettings;
   readonly readers: Readers;
-  readonly relay: Relay<Delivery> | undefined;
-  readonly currentLineage: Relay['currentLineage'];
-  readonly isPaused: ((wake: () => void) => boolean) | undefined;
   /** The newest subscriber. Undefined unless each subscriber resumes from the previous one's position. */
   latest?: ChangeSubscriber;
   /** The position at which the first subscriber started. */
@@ -93,8 +89,6 @@ export class ChangeSubscriber {
       if (settings.isDurable) durable?.add(this);
       for (let term = await claim.nextTerm(); term !== undefined && !this.#isOver; term = await claim.nextTerm()) {
         if (!term.ending.aborted) await this.#deliver(term);
-        // An operator may have moved the position, so the next term must not resume from this delivery.
-        if (term.ending.aborted && !this.isEnded) delete this.#source.relay?.reader;
         // A new term would discard the acknowledgements that `close` waits for.
         if (this.#isClosing) return;
       }
@@ -123,7 +117,7 @@ export class ChangeSubscriber {
 
   #waitForHandlers(emitter: Emitter, isHandover: boolean): Promise<void> {
     if (this.isEnded) return emitter.drain();
-    const pauseMs = this.#source.store.sync === undefined ? undefined : SHARED_PAUSE_MS;
+    const pauseMs = this.#isShared ? SHARED_PAUSE_MS : undefined;
     if (!isHandover) return emitter.drain(pauseMs);
     return emitter.handOver(() => {
       this.#isQueueDropped = true;
@@ -148,6 +142,12 @@ export class ChangeSubscriber {
 
   get #isStoreClosing(): boolean {
     return this.#source.durable?.isClosed === true || !this.#source.parts.streams.isOpen;
+  }
+
+  /** True if the next subscriber may be in another process. */
+  get #isShared(): boolean {
+    const { store, registry, settings } = this.#source;
+    return store.sync !== undefined || registry?.isShared?.(settings.label) === true;
   }
 
   get #isOver(): boolean {
@@ -175,7 +175,6 @@ export class ChangeSubscriber {
     const { parts, settings, remembered } = source;
     let stamp = parts.log.stamp();
     const onProgress = ({ offset, position }: Mark): void => {
-      emitter.reached = position;
       // An offset from a replaced history must not be saved.
       if (stamp.hasDiverged) return;
       term.advance(offset, position);
@@ -206,21 +205,19 @@ export class ChangeSubscriber {
   }
 
   *#steps(parts: StartParts): Steps<void> {
-    const delivery = new Delivery(parts, yield* findStart(parts));
-    if (parts.relay !== undefined) parts.relay.reader = delivery;
-    yield* delivery.run();
+    yield* new Delivery(parts, yield* findStart(parts)).run();
     if (this.#storeFailure !== undefined) throw this.#storeFailure;
   }
 
   /** Reports a late ack if its handler may have overwritten rows that the next subscriber wrote. */
   #onLateAck(term: ConsumerTerm, { marker, changes }: Content): void {
-    const { parts, store, settings, reports, owner } = this.#source;
+    const { parts, settings, reports, owner } = this.#source;
     // A successor in another process may have newer rows than this store, or another release.
-    const isSuccessorHere = store.sync === undefined || (owner.emitter !== this.#emitter && owner.emitter!.isOwning);
+    const isSuccessorHere = !this.#isShared || (owner.emitter !== this.#emitter && owner.emitter!.isOwning);
     const isHarmless = changes.length === 0 || (isSuccessorHere && firstStale(parts, changes) === undefined);
     if (isHarmless && marker !== 'reset') return;
     if (settings.name === undefined || parts.streams.isOpen) term.reportLateAck();
-    else if (settings.initial && !settings.hasAfter && store.sync !== undefined) reports.onAckAfterClose();
+    else if (settings.initial && !settings.hasAfter && this.#isShared) reports.onAckAfterClose();
   }
 
   /** Returns false if the subscriber had already ended. */

@@ -236,10 +236,9 @@ export function lostHistoryError(
   const seek = name === undefined || hasAfter ? '' : 'To choose where it continues, seek with `memoir consumers`. ';
   const alternative = initial ? 'name its `tables` and no `events`' : 'pass `initial: true`';
   // No node knows from which offset on the target has got the events of a discarded history.
-  // See docs/design/clusters.md#repairs.
   const explanation =
     hasSameOffsets && floor <= offset + 1
-      ? 'the cluster has a new lineage, as after a repair. To skip no events that it retains, delete the ' +
+      ? 'the cluster has a new lineage, as after a recovery. To skip no events that it retains, delete the ' +
         `position that you have saved, and call \`changes\` again with \`from: ${floor}\`, or with the offset at ` +
         'which it first began, if that is later. Events then repeat, and the target may keep discarded ones. Only ' +
         `if it has got all its events from the chosen node can it begin at ${offset + 1} instead`

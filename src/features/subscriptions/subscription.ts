@@ -1,10 +1,8 @@
 import type { Observable } from 'rxjs';
 
 import { GuardedObservable } from '../../log/streams/guarded-observable.js';
-import { RELAY, type Relay } from '../../log/streams/relay.js';
 import { detached } from '../../platform/async/async-context.js';
 import { MemoirError } from '../../platform/errors.js';
-import type { Delivery } from './delivery/delivery.js';
 import type { Attempts } from './durable-subscribers.js';
 import { checkSubscriptionEnvironment } from './required-environment.js';
 import { ChangeSubscriber, type Source, type SubscriptionHost } from './subscriber.js';
@@ -13,28 +11,12 @@ import { subscriptionSettings, type AnyChangesOptions } from './subscription-set
 import { SubscriptionStatus } from './subscription-status.js';
 import type { AnyMessage } from './subscription-types.js';
 
-/** The key of an internal option of `changes`: a registry that keeps the position outside the store. */
-export const REGISTRY = Symbol('registry');
-
-/** The key of an internal option: a function that says whether the subscription must deliver nothing now. */
-export const IS_PAUSED = Symbol('isPaused');
-
-interface InternalOptions extends AnyChangesOptions {
-  readonly [RELAY]?: Relay<Delivery>;
-  readonly [REGISTRY]?: SubscriptionHost['registry'];
-  readonly [IS_PAUSED]?: (wake: () => void) => boolean;
-}
-
 /**
  * `changes` with `name`, `initial` or `after`.
  *
  * @throws `OptionInvalid`, `DefinitionInvalid`, `EventUnknown`, `StoreClosed`
  */
-export function subscription(host: SubscriptionHost, given: AnyChangesOptions): Observable<AnyMessage> {
-  const { [RELAY]: handover, [REGISTRY]: registry, [IS_PAUSED]: isPaused, ...options } = given as InternalOptions;
-  // An external registry outlives the store and keeps the position, so it needs no handover.
-  const relay = registry === undefined ? handover : undefined;
-  if (relay?.reader !== undefined) options.from = 'now';
+export function subscription(host: SubscriptionHost, options: AnyChangesOptions): Observable<AnyMessage> {
   const { parts, durable } = host;
   // Inside `defer`, `retry` calls `changes` again after the store has closed. Completing ends that loop.
   if (durable?.isClosed === true && durable.attempts.has(options.name!))
@@ -50,15 +32,9 @@ export function subscription(host: SubscriptionHost, given: AnyChangesOptions): 
     const status = new SubscriptionStatus(parts, settings.label, () => isOnlyDeliverer(host, name));
     return { reports: new Reports(parts, settings, status), owner: {} };
   };
-  // A node calls this function for each subscriber of its Observable.
-  const byStore = (handover?.attempts ?? new WeakMap()) as WeakMap<object, Attempts>;
-  const attempts =
-    name === undefined
-      ? byStore.getOrInsertComputed(parts, create)
-      : durable!.attempts.getOrInsertComputed(name, create);
+  const attempts = name === undefined ? create() : durable!.attempts.getOrInsertComputed(name, create);
   const readers = { epoch: 0, lateAcks: 0 };
-  const node = { ...(registry && { registry }), relay, isPaused, currentLineage: handover?.currentLineage };
-  const source: Source = { ...host, ...node, ...attempts, settings, readers };
+  const source: Source = { ...host, ...attempts, settings, readers };
   return new GuardedObservable<AnyMessage>(parts.settings.onError, (sink) => {
     const subscriber = new ChangeSubscriber(source, sink);
     detached(() => void subscriber.run());

@@ -33,12 +33,14 @@ export function inputOfTimer(row: TimerRow, { commandInputs, rules }: TimerComma
  * Runs the command of a timer, if it has one. Call it after `fireTimer`, since it may set the same key again.
  *
  * @param origin the entry in a state machine, or the lineage of a store, so that two stores derive different ids
+ * @param position that of the batch, on a node
  */
 export function runCommandOf(
   tx: { readonly at: number },
   row: TimerRow,
   settings: TimerCommands & { readonly development: boolean; readonly warn: Warn },
   origin: EntryInfo | string,
+  position?: Pick<EntryInfo, 'index' | 'term'>,
 ): void {
   const name = commandOfTimer(row);
   if (name === undefined) return;
@@ -47,7 +49,8 @@ export function runCommandOf(
   // `allow` is about users, and it is the program that has scheduled the command.
   const handler = withoutAllow(definition.handler);
   const [lineage, entry] = typeof origin === 'string' ? [origin] : ['', origin];
-  const run = () => runInTransaction(tx, { handler }, input, `memoir.timer:${lineage}:${row.serial}:${row.at}`, entry);
+  const run = () =>
+    runInTransaction(tx, { handler }, input, `memoir.timer:${lineage}:${row.serial}:${row.at}`, entry ?? position);
   // A state machine refuses an impure handler itself.
   if (settings.development && entry === undefined) warnIfImpure(settings.warn, { name, definition }, run);
   else run();

@@ -174,10 +174,11 @@ export class TimerRunner implements DueWork {
   #fireOrReject(row: TimerRow, time: number, missed: MissedEvents): Outcome {
     const meta = firingMeta(row);
     if (commandOfTimer(row) === undefined) return this.#fire(row, time, meta);
-    const { projectionGuard, settings, log } = this.#parts;
+    const { projectionGuard, settings, log, logKind, committer } = this.#parts;
     const run = (tx: PublicTransaction): void => {
       missed.provide(tx);
-      projectionGuard.withoutStaleReads(() => runCommandOf(tx, row, settings, log.lineage));
+      const position = logKind.node?.entryAt(committer.head + 1);
+      projectionGuard.withoutStaleReads(() => runCommandOf(tx, row, settings, log.lineage, position));
     };
     try {
       return this.#fire(row, time, meta, run);

@@ -1,6 +1,6 @@
 import type { Readable, Writable } from 'node:stream';
 
-import type { ConsensusListener } from '../host/consensus.js';
+import type { ConsensusListener } from '../node/consensus.js';
 import type { Entry } from '../types.js';
 import { Kind, long, longAt } from './frames.js';
 import { Link } from './link.js';

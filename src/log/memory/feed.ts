@@ -15,6 +15,8 @@ export interface Listener {
   end?(): void;
   /** Called when the log's content has been replaced; the next batch follows its new head. */
   reset?(): void;
+  /** Called when an empty log has taken another lineage. */
+  adopt?(lineage: string): void;
 }
 
 /**
@@ -113,6 +115,11 @@ export class Feed {
       if (this.#listeners.has(listener)) this.#call(() => listener.reset?.());
     this.#draining = false;
     this.drain();
+  }
+
+  /** Tells every listener that the empty log has taken another lineage. None has seen a batch, so all continue. */
+  adopt(lineage: string): void {
+    for (const listener of this.#listeners) listener.adopt?.(lineage);
   }
 
   /** Ends all listeners. If a listener calls it, the others receive the batches that remain first. */

@@ -1,4 +1,4 @@
-import type { ByteLog, ConsumerPosition, LogPlan, SnapshotStore, WrittenSchema } from '../byte-log.js';
+import type { ByteLog, ConsumerPosition, LogPlan, ReadableLog, SnapshotStore } from '../byte-log.js';
 import type { IndexableLog } from './indexed-log.js';
 
 /** The key of the `NodeFolder` of a log's plan. */
@@ -13,12 +13,10 @@ export interface NodeFolder {
    * @throws (rejects) as `LogPlan.open`; `LogNotEmpty` if it has the data of a store
    */
   open(lineage?: string): Promise<NodeLog>;
-  /** The newest snapshot with a valid checksum. Changes nothing, and works for any folder. */
-  newestSnapshot(): Promise<Uint8Array | undefined>;
+  /** True if a node has opened the folder. */
+  isOfNode(): Promise<boolean>;
   /** Records a history deletion, so that backups replace their files. Ignored unless `number` exceeds the last one. */
   recordDeletions(number: number): Promise<void>;
-  /** The schema in the header of the newest segment. Changes nothing. */
-  newestSchema(): Promise<WrittenSchema | undefined>;
   /** Reads the consumer positions of any folder. In a backup, the source's positions are returned under `lineage`. */
   readPositions(lineage: string): Promise<readonly ConsumerPosition[]>;
   /** Up to `length` bytes of a snapshot; none if it has been removed. */
@@ -29,33 +27,34 @@ export interface NodeFolder {
    * @param floor the first offset of a copy that replaces the log; undefined for one that continues it
    */
   stageHistory(lineage: string, floor: number | undefined): Promise<StagedHistory>;
-  /** Moves a committed copy into place, if there is one. The log must be closed. */
-  finishHistory(): Promise<void>;
   readonly erasure: ErasureFiles;
   readonly agreement: AgreementFile;
 }
 
-/** The file in which a node stores which members have diverged. */
+/** The file in which a node of memoir 0.13 or earlier has stored which members have diverged. */
 export interface AgreementFile {
   /** Undefined if there is no file. @throws (rejects) `Damaged` */
   read(): Promise<object | undefined>;
-  /** Replaces the file atomically. The log must be open. */
-  write(json: string): Promise<void>;
-  /** The verdict on the node of this folder. It also works for a backup. */
-  readVerdict(): Promise<{ readonly divergedAt?: number }>;
+  remove(): Promise<void>;
 }
 
-/** The subfolders that a node uses during a cluster-wide erasure. The log must be open. */
+/** The subfolders that a node uses during an erasure, a restore or a recovery. The log must be open. */
 export interface ErasureFiles {
-  /** Copies the log under another lineage, and opens the copy. @param onRead can throw to stop the work */
-  openCopy(lineage: string, onRead: () => void): Promise<FolderCopy>;
+  /**
+   * Copies a log under a lineage, and opens the copy.
+   *
+   * @param onRead can throw to stop the work
+   * @param source default: the log of this folder
+   */
+  openCopy(lineage: string, onRead: () => void, source?: ReadableLog): Promise<FolderCopy>;
   removeCopy(): Promise<void>;
   /**
    * Stages a copy of the history without the erased data. Committing the copy does not replace the log: it only saves
    * the copy, so that `findPrepared` returns it, even after a restart.
    */
-  readonly prepare: NodeFolder['stageHistory'];
-  findPrepared(lineage: string): Promise<Pick<StagedHistory, 'commit'> | undefined>;
+  readonly prepare: (lineage: string, floor: number | undefined, id: string) => Promise<StagedHistory>;
+  /** @param id that of `prepare`: 32 hexadecimal digits */
+  findPrepared(id: string): Promise<Pick<StagedHistory, 'commit'> | undefined>;
   /** Whether there is a copy or a prepared history, complete or not. */
   exist(): Promise<boolean>;
   removeAll(): Promise<void>;

@@ -5,9 +5,8 @@ import { erasesOf } from '../erasure/erasure-batch.js';
 import type { BatchFilter } from './change-filter.js';
 import type { Log } from '../log.js';
 import type { Feed } from '../memory/feed.js';
-import { lineageChangedError, startOffset, type Bound, type Position } from '../position.js';
+import { lineageChangedError, startOffset, type Bound } from '../position.js';
 import type { HistoryStamp } from '../history/history-stamp.js';
-import type { Relay } from './relay.js';
 import { reachesSource, type SourceProgress } from './source-progress.js';
 import type { BatchSelection } from '../history/batch-selection.js';
 
@@ -37,9 +36,6 @@ export interface StreamPlan {
   readonly selection?: BatchSelection | undefined;
   /** The number of skipped batches after which a progress marker is sent; no markers at all if undefined. */
   readonly progressEvery: number | undefined;
-  readonly relay?: Relay<Cursor> | undefined;
-  /** Whether the stream can continue after a batch of an earlier lineage. Default: no. */
-  readonly continuesAfter?: (last: Position) => boolean;
 }
 
 /** A log outside the process. Streams read from it the batches that memory no longer has. */
@@ -110,11 +106,8 @@ export class Cursor {
     this.#caughtUp = plan.progressEvery === undefined;
     this.#lineage = log.lineage;
     this.#stamp = log.stamp();
-    const before = plan.relay?.reader;
-    const hasBegun = before !== undefined && before.#checkSearch === undefined;
-    this.#next = hasBegun ? this.#takeOver(before, floor) : this.#begin(source, floor);
+    this.#next = this.#begin(source, floor);
     this.#stored = stored?.open(() => this.onLoaded?.(), plan.selection);
-    if (plan.relay !== undefined) plan.relay.reader = this;
   }
 
   /** Returns the first offset to read. */
@@ -124,22 +117,6 @@ export class Cursor {
     if (!(from instanceof Promise)) return startOffset(log, from ?? log.head + 1, floor, head);
     void this.#beginAt(from, feed);
     return floor;
-  }
-
-  /** Resumes from another store's cursor, and returns the next offset. A gap or divergence counts as a restore. */
-  #takeOver(before: Cursor, floor: number): number {
-    const { head, lineage } = before.#log;
-    const isContinued =
-      lineage === this.#log.lineage || this.#plan.continuesAfter?.({ lineage, offset: head }) === true;
-    // Every log continues an empty one.
-    const isOther = head > 0 && (!isContinued || head > this.#log.head);
-    const hasDiverged = isOther || before.#stamp.hasDiverged;
-    if (hasDiverged) this.#lineage = before.#lineage;
-    if (hasDiverged || before.#stamp.wasRestored || before.#next < floor)
-      this.#stamp = { wasRestored: true, hasDiverged };
-    this.#caughtUp = before.#caughtUp;
-    this.#skipped = before.#skipped;
-    return before.#next;
   }
 
   async #beginAt(search: Promise<number>, feed: Feed): Promise<void> {

@@ -46,8 +46,8 @@ export function withErasures(narrow: BatchFilter, options: ErasureOptions, reade
 }
 
 /**
- * True if a stream can continue after an erasure has changed a cluster's lineage: it has no rows, or its markers report
- * the erasure. A replica cannot, since it needs the erased values.
+ * True if a stream can continue after an erasure by memoir 0.13 or earlier has changed a cluster's lineage: it has no
+ * rows, or its markers report the erasure. A replica cannot, since it needs the erased values.
  */
 export function continuesAfterErasure(options: ErasureOptions): boolean {
   const { tables, markers, erasures } = options;

@@ -1,4 +1,4 @@
-// An erasure in a cluster starts a new lineage, but keeps every offset. These records let readers continue across it.
+// Up to memoir 0.13, an erasure in a cluster started a new lineage. These records let readers continue across it.
 // They are separate from those of recoveries, because a node must not take the old lineage's files for its own. See
 // docs/design/erasure.md#erased-lineages.
 
@@ -6,22 +6,12 @@ import { binarySearch } from '../../platform/collections/binary-search.js';
 import { isSameLog } from '../lineage.js';
 import type { Position } from '../position.js';
 import { recoveredLineages, recoveryEnds } from './recoveries.js';
-import { entriesUnder, type BatchSequences, type Sequences } from './sequences.js';
+import { entriesUnder, type Sequences } from './sequences.js';
 
 const PREFIX = 'memoir.setting.erased-lineage.';
 
 /** The length of a generated lineage. The old one can be any string that a program has chosen. */
 const DIGITS = 32;
-
-/** @param last the newest batch of the old lineage @param next the new lineage */
-export function erasedLineageSequences(last: Position, next: string): BatchSequences {
-  return { [`${PREFIX}${next}.${last.lineage}`]: last.offset };
-}
-
-/** The newest batch of `lineage`, if a recorded erasure has led from it directly to `next`. */
-export function endBeforeErasure(lineage: string, next: string, sequences: Sequences): number | undefined {
-  return sequences.get(`${PREFIX}${next}.${lineage}`);
-}
 
 /** The newest batch of each lineage that an erasure has ended, in this log or in one that it was restored from. */
 export function erasedEnds(sequences: Sequences): readonly Position[] {

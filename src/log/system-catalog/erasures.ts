@@ -22,11 +22,7 @@ export function correctionSequences(offset: number): BatchSequences {
   return { [CORRECTION]: offset };
 }
 
-/** The Raft index at which the cluster's newest erasure ends; 0 if there was none. */
+/** The Raft index at which the newest erasure of a cluster of memoir 0.13 or earlier ends; 0 if there was none. */
 export function erasedBeforeIn(sequences: AnySequences): number {
   return valueIn(sequences, ERASED_BEFORE) ?? 0;
-}
-
-export function erasedBeforeSequences(index: number): BatchSequences {
-  return { [ERASED_BEFORE]: index };
 }

@@ -2,15 +2,16 @@
 // knows its names and encoding; both are stored data. This file has the rules that span kinds.
 // See docs/internals/architecture.md#the-system-catalog.
 //
-//   active-release.ts           the release that a cluster runs
+//   active-release.ts           the release that a cluster ran, up to memoir 0.13
 //   attempts.ts                 the attempts of deliveries that have begun after a crash
 //   definitions.ts              the definitions of a state machine without a release
 //   deleted-history.ts          how much history all nodes delete
 //   environment.ts              the environment that a log belongs to
-//   erased-lineages.ts          where erasures in a cluster have ended lineages
+//   erased-lineages.ts          where erasures in a cluster ended lineages, up to memoir 0.13
 //   erasures.ts                 the newest erasure
 //   fingerprints.ts             the last batch in the snapshot of a background projection
 //   incomplete-ranges.ts        the states from which erasures have removed rows of a projection
+//   index-base.ts               what a cluster adds to an offset to get its index
 //   limits.ts                   the limits of a state machine
 //   missed-events.ts            the events for which an older release has stored no delivery
 //   parked-batches.ts           the batches that a projection has parked
@@ -20,9 +21,8 @@
 //   replays.ts                  how far merged forks have replayed
 //   restores.ts                 where the deliveries after a restore begin
 //   rules.ts                    the outcome rules of a state machine without a release
-//   store-head.ts               where the batches of a single store end, in the history of a cluster
 //   streams.ts                  which event streams are state, and whether one was forgotten
-//   subscription-starts.ts      where the subscriptions of a cluster begin
+//   subscription-starts.ts      where the subscriptions of a cluster began, up to memoir 0.13
 //   timers.ts                   the serial numbers of timers
 //   upgrade-facts.ts            what a finished upgrade has read, and which release ran it
 //   upgrade-progress.ts         which upgrades have run, and how far

@@ -70,7 +70,7 @@ export function inputTablesOf(group: readonly ProjectionDefinition[]): readonly 
   return sources.filter((name) => !group.some(({ tables }) => tables.has(name)));
 }
 
-/** For a cluster: the readers that folding the changes of `rebuilt` would not correct. All nodes must agree. */
+/** For state machines: the readers that folding the changes of `rebuilt` would not correct. */
 export function readersToRebuild(
   all: readonly ProjectionDefinition[],
   rebuilt: ProjectionDefinition,

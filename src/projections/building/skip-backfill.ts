@@ -1,5 +1,5 @@
 // With `skipBackfill`, a new or changed projection of a cluster is not built from the log. It keeps the rows that it
-// has, and applies from the activation of its release on, or on a bare machine, from the restored snapshot on.
+// has, and applies to the batches that follow.
 import { canReadTable } from '../../codecs/evolution/incompatibilities.js';
 import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import { backfillEntry, validSinceEntry } from '../../log/system-catalog/projection-dependencies.js';
@@ -46,17 +46,24 @@ export function skipBackfill(
     if (from === 'rows' || isCurrentIn(state.sequences, definition)) continue;
     if (!names.includes(name)) throw backfillNeeded(definition, 'is new or has changed', settings);
     refuseLostRows(definition, schemas);
-    const { sequences } = state;
-    if (projectionStatus(sequences, name) !== undefined)
-      settings.warn('BackfillSkipped', { projection: name }, () => keptRows(definition, sequences, settings));
-    state.sequences = new Map([
-      ...state.sequences,
-      ...new DependencyRecord(definition, settings).entries,
-      versionEntry(definition),
-      validSinceEntry(name, state.head),
-      backfillEntry(name, 'skipped'),
-    ]);
+    markSkipped(state, definition, settings);
   }
+}
+
+/** Marks one projection as up to date, unless it is, or can be built from rows. */
+export function markSkipped(state: ConvertedState, definition: ProjectionDefinition, settings: Settings): void {
+  const { name, from } = definition;
+  const { sequences } = state;
+  if (from === 'rows' || isCurrentIn(sequences, definition)) return;
+  if (projectionStatus(sequences, name) !== undefined)
+    settings.warn('BackfillSkipped', { projection: name }, () => keptRows(definition, sequences, settings));
+  state.sequences = new Map([
+    ...sequences,
+    ...new DependencyRecord(definition, settings).entries,
+    versionEntry(definition),
+    validSinceEntry(name, state.head),
+    backfillEntry(name, 'skipped'),
+  ]);
 }
 
 /**
@@ -86,9 +93,7 @@ function backfillNeeded({ name, events }: ProjectionDefinition, problem: string,
   const option = `\`skipBackfill: ['${name}']\``;
   const remedies = machine?.bare
     ? `A snapshot lacks the batches to build it. To apply it from there on and keep its rows, pass ${option}`
-    : "To let the leader build it from older batches, give the release `rebuild: 'online'`. To apply it from the " +
-      `activation on and keep its rows, add ${option} to the release. To keep it out of the replicated state, run ` +
-      'it with `node.store.project` instead';
+    : `The release of the old entries had ${option} or \`rebuild: 'online'\`: keep that option for the upgrade`;
   const fromRows = events.size === 0 ? ". If it depends only on the current rows, give it `from: 'rows'`" : '';
   const message = `the projection ${name} ${problem}. ${remedies}${fromRows}`;
   return new MemoirError('ProjectionStale', message, { projection: name });
@@ -99,15 +104,13 @@ function keptRows({ name, version }: ProjectionDefinition, sequences: Sequences,
   const rows = isUnbuilt
     ? 'rows whose build has not finished'
     : `the rows of version ${storedVersion(sequences, name)}`;
-  const advice =
-    ". To compute them again, raise its `version` in a release with `rebuild: 'online'`, and leave it out of " +
-    '`skipBackfill`';
+  const advice = '. To compute them again, raise its `version`, and leave it out of `skipBackfill`';
   const kept = `version ${version} of the projection ${name} continues with ${rows}, because \`skipBackfill\` names it`;
   return machine?.bare ? kept : kept + advice;
 }
 
 /** Throws if a projection's stored rows do not fit its definition. Loading skips such rows, expecting a rebuild. */
-function refuseLostRows({ name, tables }: ProjectionDefinition, { written, current }: Schemas): void {
+export function refuseLostRows({ name, tables }: ProjectionDefinition, { written, current }: Schemas): void {
   const mapping = SchemaMapping.of(written, current);
   for (const stored of written.tables) {
     const table = mapping.tableOf(stored.name)?.name;

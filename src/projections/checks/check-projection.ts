@@ -57,21 +57,21 @@ function checkFromLog(check: Check, isReader: boolean): Skipped | undefined {
     const why = `whose table ${first.table.name} differs from a new fold, because of an erasure or a fault`;
     return skippedProjection(check.definition.name, 'Erased', `${why}: \`rebuild\` corrects it`);
   }
-  if (isReader && (skipped === undefined || isOfCluster(check))) return checkWithLoggedRows(check);
+  if (isReader && (skipped === undefined || isOfMachine(check))) return checkWithLoggedRows(check);
   if (skipped !== undefined) return skipped;
   throw differenceError(check, first);
 }
 
-/** In clusters and in logs of memoir 0.7, a projection folds the logged rows of those that it reads: no defect. */
+/** In state machines and in logs of memoir 0.7, a projection folds the logged rows of its sources: no defect. */
 function checkWithLoggedRows(check: Check): Skipped | undefined {
   const replayed = runStepsNow(refoldLog(check, () => undefined));
   const [first] = runStepsNow(differencesFrom(check, replayed));
   if (first !== undefined) throw differenceError(check, first);
   const why = 'which differs from a new fold because a projection that it reads has changed: raise its `version`';
-  return isOfCluster(check) ? undefined : skippedProjection(check.definition.name, 'Stale', why);
+  return isOfMachine(check) ? undefined : skippedProjection(check.definition.name, 'Stale', why);
 }
 
-function isOfCluster({ owner, source }: Check): boolean {
+function isOfMachine({ owner, source }: Check): boolean {
   return source.settings.machine !== undefined && owner === source;
 }
 

@@ -88,8 +88,7 @@ export interface ProjectionSources<S extends Tables, E extends Events> extends K
    * but is correct only if there are no folds of events, and the result depends only on the current rows.
    *
    * A reader of a rebuilt projection that cannot be rebuilt itself folds the changed rows instead, and warns with
-   * `ReaderNotRebuilt`. At a cluster's activation, a reader with `'rows'` also only folds the changed rows of its
-   * source. If its rows are wrong then, or those of a `topN` after a rename, the scrub repairs them.
+   * `ReaderNotRebuilt`. If its rows are wrong then, the scrub repairs them.
    *
    * After a rollback, or if the table loses a field, the batch of a rebuild also lists the unchanged rows. If only
    * those exceed the log's limit, the writer warns with `RebuildTooLarge`, and saves a snapshot instead.

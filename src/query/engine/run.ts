@@ -2,7 +2,6 @@ import { MemoirError, show } from '../../platform/errors.js';
 import type { Steps } from '../../platform/async/steps.js';
 import type { KeyPart } from '../../codecs/keys/key.js';
 import type { UntypedTableReader } from '../../engine/views/table-reader.js';
-import { PLANNER_READER } from '../../engine/views/view-definitions.js';
 import type { Link } from '../checked-query.js';
 import { Suspended, UNMETERED, type RunMeter } from './pausing.js';
 import { compileKey, compilePath, idBytes, idOf, idOfAll } from './values.js';
@@ -36,8 +35,7 @@ export class Run {
 /** @throws `OptionInvalid` if the view has no such table */
 export function readerOf(view: object, table: string): UntypedTableReader {
   const reader = (view as Partial<Record<string, Partial<UntypedTableReader>>> | undefined)?.[table];
-  if (reader?.scan !== undefined)
-    return (PLANNER_READER in reader ? reader[PLANNER_READER] : reader) as UntypedTableReader;
+  if (reader?.scan !== undefined) return reader as UntypedTableReader;
   const isView = 'offset' in Object(view);
   const detail = isView ? ': add it to `tables`, or its projection to `projections`' : `, got ${show(view)}`;
   const message = `the query needs a view or a transaction with the table ${table}${detail}`;

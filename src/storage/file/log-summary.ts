@@ -37,7 +37,7 @@ export interface LogSummary {
   readonly files: readonly FileSummary[];
   /** The size of the index files in bytes, if there are any. */
   readonly indexBytes?: number;
-  /** Present if the data are those of a node that has diverged from its cluster: the first entry that differs. */
+  /** Present for the data of a diverged node of memoir 0.13 or earlier: the first entry that differs. */
   readonly divergedAt?: number;
 }
 

@@ -26,7 +26,7 @@ export interface Generation {
   /** Grows with each erasure and deletion of history in that log. */
   readonly erasure: number;
   readonly head: number;
-  /** Present if the data are those of a node that has diverged from its cluster: the first entry that differs. */
+  /** Present for the data of a diverged node of memoir 0.13 or earlier: the first entry that differs. */
   readonly divergedAt?: number;
   /** The batch at the head, unless the log had removed it. */
   readonly last: { readonly at: number; readonly checksum: string } | undefined;

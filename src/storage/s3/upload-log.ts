@@ -61,7 +61,7 @@ async function withSchema(upload: Upload, chain: Chain, schema: WrittenSchema | 
   return { ...chain, schemas: { ...chain.schemas, [fingerprint]: blob } };
 }
 
-/** Adds the first snapshot of each release: a node's activation changes the state without a batch. */
+/** Adds the first snapshot of each release: nodes of memoir 0.13 or earlier have converted states without a batch. */
 async function uploadReleases(transfer: Transfer, before: BackupState): Promise<BackupState> {
   let state = before;
   const from = state.chain.snapshots.at(-1)?.offset ?? 0;

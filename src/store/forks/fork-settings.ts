@@ -70,7 +70,6 @@ function warnOfOmitted({ options }: FullSettings, given: GivenOptions, warn: War
 }
 
 function inheritedOptions({ options, linker, machine, commands }: FullSettings, hasDefinitions: boolean) {
-  // The commands of a node may have changed since it was opened.
   const inherited: FullSettings['options'] = {
     ...options,
     tables: linker.tables,

@@ -11,8 +11,8 @@ const GROUP_BYTES = 2 ** 15;
 export interface HistoryCopy {
   readonly source: HistorySource;
   readonly stage: NodeFolder['stageHistory'];
-  /** The snapshot that the copy ends with. */
-  readonly end: Position & { readonly bytes: Uint8Array };
+  /** The last batch of the copy. */
+  readonly end: Position;
   /** The newest batch that the folder has of the same history; 0 if it has none. */
   readonly head: number;
 }
@@ -24,16 +24,17 @@ export interface HistoryCopy {
  */
 export async function copyHistory({ source, stage, end, head }: HistoryCopy): Promise<StagedHistory> {
   const { floor, snapshots } = await source.list();
-  if (floor > end.offset) throw new MemoirError('OffsetCompacted', 'the leader has no earlier batches', { floor });
+  if (floor > end.offset + 1) throw new MemoirError('OffsetCompacted', 'the leader has no earlier batches', { floor });
   const continues = head > 0 && floor <= head + 1;
   const first = continues ? head + 1 : floor;
   const staged = await stage(end.lineage, continues ? undefined : floor);
   try {
     await copyEntries(source, staged, first, end.offset);
     const oldest = continues ? first : first - 1;
+    let hasState = continues || floor === 1;
     for (const offset of snapshots)
-      if (offset >= oldest && offset < end.offset) await copyCheckpoint(source, staged, offset);
-    await staged.saveSnapshot(end.bytes);
+      if (offset >= oldest && offset <= end.offset && (await copyCheckpoint(source, staged, offset))) hasState = true;
+    if (!hasState) throw new MemoirError('OffsetCompacted', 'the source has removed its snapshots', { floor });
     return staged;
   } catch (error) {
     // The next opening removes what is left.
@@ -58,14 +59,18 @@ async function copyEntries(source: HistorySource, staged: StagedHistory, first: 
   }
 }
 
-/** Skips a checkpoint that the source has removed or replaced meanwhile. The history is readable without it. */
-async function copyCheckpoint(source: HistorySource, staged: StagedHistory, snapshot: number): Promise<void> {
+/** Returns false for a checkpoint that the source has removed or replaced meanwhile. */
+async function copyCheckpoint(source: HistorySource, staged: StagedHistory, snapshot: number): Promise<boolean> {
   const bytes = await readWhole(source, { snapshot });
-  if (bytes.length === 0) return;
-  await staged.saveSnapshot(bytes).catch((cause: unknown) => {
+  if (bytes.length === 0) return false;
+  try {
+    await staged.saveSnapshot(bytes);
+    return true;
+  } catch (cause) {
     const error = toMemoirError(cause, 'a checkpoint of the leader');
-    if (!(error instanceof MemoirError && error.code === 'Damaged')) throw error;
-  });
+    if (error instanceof MemoirError && error.code === 'Damaged') return false;
+    throw error;
+  }
 }
 
 export async function readWhole(source: HistorySource, part: HistoryPart): Promise<Uint8Array> {

@@ -2,7 +2,6 @@ import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { isRowMismatch, type RowMismatch } from '../../codecs/evolution/row-converter.js';
-import { nodeReleaseOf } from '../../codecs/schema-history/schema-history.js';
 import { roleOf } from '../../codecs/schema/table-roles.js';
 import { flagOrDefault } from '../../core/store-settings.js';
 import { loadHistory, newestStoredSchema } from '../../features/encoding/log-history.js';
@@ -11,7 +10,6 @@ import { forEachInSlices } from '../../features/erasure/storage/history.js';
 import { rebuiltBy } from '../../projections/building/projection-versions.js';
 import { skippedProjection } from '../../projections/checks/skipped-projections.js';
 import type { Projection } from '../../projections/definition/projection-types.js';
-import { checkRows } from '../../features/schema-changes/check-rows.js';
 import { codecChanges } from '../../features/schema-changes/codec-changes.js';
 import { constraintChanges } from '../../features/schema-changes/constraint-changes.js';
 import { effectChanges } from '../../features/schema-changes/effect-changes.js';
@@ -23,7 +21,6 @@ import {
   type ReleaseChange,
   type Safety,
 } from '../../features/schema-changes/release-changes.js';
-import { MACHINE } from '../../features/state-machines/machine-settings.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { FollowedLog, LogPlan } from '../../log/byte-log.js';
 import { skippedBefore, skippedField, type Skipped } from '../../log/history/skipped.js';
@@ -40,7 +37,9 @@ import type { NoTables, OpenOptions, OptionalTables } from '../types/options.js'
 import { comparisonOf } from './check-release.js';
 import { checkedLogOf, checkPlanned, skippedCheck, type ProjectionCheck } from './projection-checks.js';
 import { RehearsalLog } from './rehearsal-log.js';
-import { plannedMachine, rehearseActivation } from './rehearse-activation.js';
+import { checkSkippedBackfills } from '../rebuilds/skip-backfills.js';
+import { NODE_FOLDER, type NodePlan } from '../../log/stored/node-log.js';
+import { skippedNames } from '../full-settings.js';
 import { StrandedWork, waitingTimers, workStateOf } from './waiting-work.js';
 import { isExpired } from '../../features/merge/expired-changes.js';
 
@@ -76,13 +75,13 @@ const PROBLEMS_MAX = 20;
  * It folds the projections that the release does not rebuild, and warns if their rows differ.
  * Effects do not run. Another process can write to the log at the same time.
  *
- * For the folder of a cluster's node, it rehearses the activation of the next release instead.
+ * For the folder of a cluster's node, it rehearses what the first leader with the release does.
  *
  * A `safe` plan does not cover checks and transforms in schemas, or index functions. If you loosen a maximum length,
  * the older release refuses to update a row with a longer value. A codec or transform that gives old values a new
  * meaning is not noticed either: write a step.
  *
- * For a cluster, the verdicts `goingBack` and `overlapping` do not apply: they describe a single store.
+ * For a cluster, the verdict `overlapping` does not apply, since only one release writes.
  *
  * @param options what the release passes to `openStore`; for a cluster, also its `skipBackfill`
  * @throws (rejects) `DefinitionInvalid`; `Damaged`, `FormatUnknown`
@@ -126,31 +125,22 @@ export async function planRelease<const S extends Tables = NoTables, E extends E
   const warnings = new Set<string>();
   const onError = (error: unknown): unknown =>
     isWarning(error) ? warnings.add(error.message) : given.onError?.(error);
-  const settings = settingsWith(plan, { ...given, onError });
+  const resolved = settingsWith(plan, { ...given, onError });
+  const settings = { ...resolved, skipBackfill: skippedNames(skipBackfill, resolved.projections) };
   const source = await plan.follow(settings.onError);
   try {
-    const ofOpening = new Rehearsal(settings, plan, source, warnings);
-    // Ignore an unreadable schema here: the rehearsal reports it.
-    const active = await newestStoredSchema(source).then(nodeReleaseOf, () => undefined);
+    const isOfNode = (await (plan as NodePlan)[NODE_FOLDER]?.isOfNode()) === true;
+    // The previous release can add rows during a deploy.
+    if (isOfNode) settings.releases!.isSingleStore = false;
     // A node retains everything by default.
-    checkRequiredOptions(settings, plan, active === undefined ? given.retain : 'all');
-    if (active === undefined) return await ofOpening.run(checks);
-    const rebuild = given.rebuild === 'online' ? 'online' : undefined;
-    const ofNode = { ...given, onError, [MACHINE]: plannedMachine({ release: active + 1, skipBackfill, rebuild }) };
-    const ofActivation = new Rehearsal(settingsWith(plan, ofNode), plan, source, warnings);
-    const planned = await ofActivation.run(checks);
-    if (planned.problems.length > 0 || !ofActivation.hasOnlineBuilds) return planned;
-    // Rehearse a normal opening to test the online builds, since the leader builds projections as a store does.
-    const { problems } = await ofOpening.run();
-    return problems.length === 0 ? planned : { ...planned, problems, goingBack: 'unsafe', overlapping: 'unsafe' };
+    checkRequiredOptions(settings, plan, isOfNode ? 'all' : given.retain);
+    return await new Rehearsal(settings, plan, source, warnings).run(checks);
   } finally {
     await source.close();
   }
 }
 
 class Rehearsal {
-  /** True if the activation of a cluster leaves builds to its leader. */
-  hasOnlineBuilds = false;
   readonly #settings: FullSettings;
   readonly #plan: LogPlan;
   readonly #log: RehearsalLog;
@@ -173,7 +163,7 @@ class Rehearsal {
     // Force blocking rebuilds, so that the plan finds build failures even if the release builds online.
     const forced = { rebuild: 'blocking', retain: 'all', keep: { batches: 1 } } as const;
     // The command line plans for the program, so its own exemption from the checks does not apply.
-    this.#settings = { ...settings, ...forced, checksRelease: settings.machine === undefined };
+    this.#settings = { ...settings, ...forced, checksRelease: true };
     // Values in the past of a node are problems, too.
     settings.codecCheck.refusesPast = true;
     this.#warnings = warnings;
@@ -184,10 +174,13 @@ class Rehearsal {
 
   async run({ checkProjections = false } = {}): Promise<ReleasePlan> {
     this.#listsChecks = checkProjections;
-    const start = () => (this.#settings.machine === undefined ? this.#open() : this.#activate());
-    for (const step of [() => this.#compare(), start, () => this.#readBatches()])
+    for (const step of [() => this.#compare(), () => this.#open(), () => this.#readBatches()])
       await step().catch((error: unknown) => this.#note(error));
-    const built = this.#settings.projections.filter(({ name }) => this.#built.has(name));
+    const { projections, skipBackfill } = this.#settings;
+    // A skipped backfill has the batch of a rebuild.
+    const built = projections.filter(
+      ({ name, from }) => this.#built.has(name) && (from === 'rows' || !skipBackfill.includes(name)),
+    );
     const changes = [...this.#changes, ...built.map(({ name }) => buildOf(name))];
     const verdict = (kind: 'goingBack' | 'overlapping'): Safety =>
       this.#problems.size > 0 ? 'unsafe' : worstOf(changes.map((change) => change[kind]));
@@ -199,7 +192,7 @@ class Rehearsal {
       overlapping: verdict('overlapping'),
       tried: this.#tried,
       ...skippedField(skippedBefore(this.#log.floor)),
-      ...(checkProjections && { projections: this.#settings.projections.map(({ name }) => this.#checkOf(name)) }),
+      ...(checkProjections && { projections: projections.map(({ name }) => this.#checkOf(name)) }),
     };
   }
 
@@ -220,22 +213,13 @@ class Rehearsal {
   }
 
   async #open(): Promise<void> {
+    await checkSkippedBackfills(this.#settings, this.#log);
     const { parts, writer } = await recoverAndUpgrade(this.#settings, this.#log, {
       plan: this.#plan,
       pendingBytesMax: Infinity,
     });
     await this.#checkState(parts);
     await writer.close();
-  }
-
-  async #activate(): Promise<void> {
-    const { parts, built, hasOnlineBuilds } = await rehearseActivation(this.#settings, this.#log);
-    this.hasOnlineBuilds = hasOnlineBuilds;
-    for (const name of built) this.#built.add(name);
-    await forEachInSlices(checkRows(parts));
-    await this.#checkState(parts);
-    parts.streams.close();
-    parts.log.close();
   }
 
   async #checkState(parts: FullParts): Promise<void> {
@@ -251,7 +235,7 @@ class Rehearsal {
       if (due > 0)
         this.#warnings.add(`${due} rows of ${name} have expired, and are deleted when the release opens the log`);
     }
-    // A rollback leaves such timers waiting, and a cluster waits for them, so opening has not refused them.
+    // A rollback leaves such timers waiting, so opening has not refused them.
     const stranded = new StrandedWork(this.#settings);
     await forEachInSlices(waitingTimers(workStateOf(parts), this.#settings), stranded.add);
     for (const problem of stranded.problems) this.#problems.add(problem);

@@ -18,11 +18,11 @@ export class Progress implements SourceProgress {
   /** True if `replay` has changed the folds, so that earlier batches were processed with different folds. */
   hasMixedFolds = false;
   #failure: MemoirError | undefined;
-  #source: FullParts;
+  readonly #source: FullParts;
   readonly #parts: FullParts;
   readonly #name: string;
   readonly #waiters: OffsetWaiters;
-  #unlist: () => void;
+  readonly #unlist: () => void;
 
   constructor(name: string, source: FullParts, parts: FullParts) {
     this.#name = name;
@@ -116,15 +116,6 @@ export class Progress implements SourceProgress {
 
   eraseParked(): void {
     this.parked = this.parked.map((entry) => withoutValues(entry, this.#name));
-  }
-
-  /** Measures a stopped projection against the store that has replaced its source. */
-  moveTo(source: FullParts, failure: MemoirError | undefined): void {
-    this.#unlist();
-    if (failure !== undefined) this.fail(failure);
-    this.#source = source;
-    if (source.log.lineage !== this.#parts.log.lineage) this.restart.begin();
-    this.#unlist = this.#list();
   }
 
   /** Removes the projection from the statistics of its source. */

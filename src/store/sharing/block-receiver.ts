@@ -1,6 +1,3 @@
-import { currentSchema } from '../../codecs/evolution/current-schema.js';
-import type { StoreSchema } from '../../codecs/schema/store-schema.js';
-import type { AnyBatch } from '../../log/batch.js';
 import { renewedError } from '../../storage/blocks/block-chain.js';
 import type { BlockLog } from '../../storage/blocks/block-log.js';
 import type { BlockReader } from '../../storage/blocks/block-reader.js';
@@ -14,17 +11,14 @@ import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { ignoreRejection } from '../../platform/async/promises.js';
 import { settlesWithin } from '../../platform/async/settles-within.js';
-import { definitionsOf } from '../../engine/tables/engine-definitions.js';
 import { timedOutError, unansweredError } from '../../txn/commit/commit-errors.js';
 import type { CommitQueue } from '../../txn/commit/commit-queue.js';
 import { FOREIGN_ERASURE } from '../../features/erasure/targets/erasure-plan.js';
-import { entryDecoder, logReadOptions } from '../../features/encoding/stored-batches.js';
-import { LateWrites } from '../../features/upgrades/late-writes.js';
-import { commitToMemory, type FullParts } from '../full-parts.js';
+import type { FullParts } from '../full-parts.js';
 import { readHistory, reloadState } from '../recovery/reload-state.js';
 import { replaceHistory, replaceState } from '../restore.js';
-import { BatchApplier } from '../replication/batch-applier.js';
 import type { SnapshotSchedule } from '../writers/snapshot-schedule.js';
+import { ReceivedBatches } from './received-batches.js';
 import type { WriterElection } from './writer-election.js';
 import { schemaInNotes } from '../../log/format/schema-notes.js';
 
@@ -60,13 +54,10 @@ export interface BlockReceiverParts {
 export class BlockReceiver {
   readonly #parts: BlockReceiverParts;
   readonly #hasCalls: () => boolean;
-  readonly #applier: BatchApplier;
-  readonly #lateWrites: LateWrites;
+  readonly #batches: ReceivedBatches;
   readonly #stopped = new AbortController();
   /** Called when blocks have been accepted, and when batches have been appended or applied. */
   #waiting = new Set<() => void>();
-  /** Decodes the blocks of other processes, as long as the number of tables is the same. */
-  #decoder: { readonly tables: number; readonly decode: (entry: LogEntry) => AnyBatch } | undefined;
   #failure: { readonly cause: unknown } | undefined;
   /** Ends the wait for the block that has caused a conflict. */
   #conflict: Cancellation | undefined;
@@ -81,8 +72,7 @@ export class BlockReceiver {
   constructor(receiver: BlockReceiverParts, hasCalls: () => boolean) {
     this.#parts = receiver;
     this.#hasCalls = hasCalls;
-    this.#applier = new BatchApplier({ ...receiver.parts, committer: commitToMemory(receiver.parts) });
-    this.#lateWrites = new LateWrites(receiver.parts);
+    this.#batches = new ReceivedBatches(receiver.parts);
     receiver.queue.onConflict = () => void this.#timeOutConflict();
   }
 
@@ -245,52 +235,17 @@ export class BlockReceiver {
   /** Applies the block after the newest one, while the queue is suspended. */
   #apply(block: Block, entries: readonly LogEntry[]): void {
     const { log, queue, election, schedule, parts } = this.#parts;
-    const batches = this.#decode(entries);
-    parts.feed.after(() => {
-      queue.takeBack(() => new LogMoved(block.index));
-      for (const [i, batch] of batches.entries()) {
-        this.#applier.apply(batch);
-        parts.log.keepBytes(block.bodies[i]!, block.schema!);
-        parts.projectionPast.addBatch(batch, parts.engine);
-        parts.projectionGuard.addBatch(batch);
-      }
-    });
-    parts.retention.trim();
+    this.#batches.apply(entries, log, () => queue.takeBack(() => new LogMoved(block.index)));
     log.accept(block);
-    this.#lateWrites.checkReceived(entries);
+    this.#batches.checkLateWrites(entries);
     schedule.count(
-      batches.length,
+      entries.length,
       block.bodies.reduce((sum, { length }) => sum + length, 0),
     );
     // Only reset the schedule: the snapshot is saved by the process whose block has made it due.
     if (schedule.isDue) schedule.startOver();
     if (election.failure !== undefined && hasCurrentProjections(parts)) election.endPause();
     election.update();
-  }
-
-  #decode(entries: readonly LogEntry[]): readonly AnyBatch[] {
-    const { metadata, engine } = this.#parts.parts;
-    const tables = engine.tables.size;
-    // Recreate the decoder if a table was added.
-    if (this.#decoder?.tables !== tables) this.#decoder = { tables, decode: this.#createDecoder() };
-    const { decode } = this.#decoder;
-    return entries.map((entry) => {
-      const batch = decode(entry);
-      if (metadata.lastPartial === batch.offset) metadata.partial.add(batch.offset);
-      return batch;
-    });
-  }
-
-  #createDecoder(): (entry: LogEntry) => AnyBatch {
-    const { log, parts } = this.#parts;
-    const { settings, engine, metadata, projectionPast } = parts;
-    const current = currentSchema({ ...settings, definitions: definitionsOf(engine) });
-    const onSchema = (written: StoreSchema, from: number): void => projectionPast.addSchema(written, current, from);
-    return entryDecoder({
-      ...logReadOptions(settings, log, current, metadata),
-      onSchema,
-      currentRow: engine.currentRow,
-    });
   }
 
   /** Reads the log again and replaces the state: it was restored, has lost its end, or has dropped unread batches. */
@@ -308,8 +263,7 @@ export class BlockReceiver {
     log.moveTo(newest);
     queue.takeBack(() => new LogMoved(newest.index));
     const end = isErased ? parts.erasures.begin(FOREIGN_ERASURE) : undefined;
-    // A decoder reports only changes of the schema, and has not seen the skipped batches.
-    this.#decoder = undefined;
+    this.#batches.reset();
     replaceState(parts, state, log.lineage, !continues(newest, before));
     end?.(true);
     this.reloads++;

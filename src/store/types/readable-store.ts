@@ -85,8 +85,7 @@ export interface ProjectOptions {
  * batches of the store. `now`, `read` and `live` show only what is folded.
  *
  * Once an error has stopped it, all reads, waits, live queries and streams fail with `StoreClosed`. That error has the
- * reason `StoreFailed`, and `failure` as its `cause`. Only views that were open already remain readable. If a node
- * cannot build it for a new release, its waits and running streams get `failure` itself.
+ * reason `StoreFailed`, and `failure` as its `cause`. Only views that were open already remain readable.
  */
 export interface ProjectedStore<S extends Tables> extends CheckableStore<S, NoEvents, true>, Disposable {
   /** The number of batches that the projection has not folded yet. */

@@ -88,7 +88,7 @@ export class CallOrder {
     if (this.#outage !== undefined && place <= this.#outage.lastPlace) loader.failure ??= this.#outage.error;
     const result = loader.attempt(work);
     if (!(result instanceof Loading)) return result;
-    this.#loading = result.ended.then(() => {
+    this.#loading = result.ended.finally(() => {
       this.#loading = undefined;
       if (loader.failure?.code === 'LogRefused') this.#outage = { error: loader.failure, lastPlace: this.#lastPlace };
     });

@@ -2,10 +2,10 @@ import { readFile, stat } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { MemoirError, settlesWithin, show, type LogPlan } from '../../core/facade.js';
-import type { Consensus } from '../../fsm/host/consensus.js';
-import { NODE } from '../../fsm/host/node-internals.js';
-import type { DeleteHistoryOptions, NodeRestoreOptions, RequestOptions } from '../../fsm/host/node-types.js';
-import type { NodeStatus } from '../../fsm/host/status-types.js';
+import type { Consensus } from '../../fsm/node/consensus.js';
+import { NODE } from '../../fsm/node/node-internals.js';
+import type { DeleteHistoryOptions, NodeRestoreOptions, RequestOptions } from '../../fsm/node/node-types.js';
+import type { NodeStatus } from '../../fsm/node/status-types.js';
 import type { StoreEffects } from '../../store/facade.js';
 import { hasCurrentMembers } from '../metrics/node-definitions.js';
 import type { ClusterStatus, ControlRequest } from './messages.js';
@@ -15,7 +15,6 @@ export interface ControlledNode {
   readonly store: { readonly lineage: string; readonly head: number };
   readonly consensus: Consensus;
   status(): NodeStatus;
-  activate(options?: RequestOptions): Promise<void>;
   restore(backup: Uint8Array | LogPlan, options?: NodeRestoreOptions): Promise<void>;
 }
 
@@ -25,7 +24,6 @@ export interface WholeNode extends ControlledNode {
   read<A>(query: () => A, options?: RequestOptions): Promise<A>;
   indexOf(offset: number): number;
   deleteHistory(before: number, options?: DeleteHistoryOptions): Promise<void>;
-  repair(options?: RequestOptions): Promise<void>;
   undo(offset: number, options?: never): Promise<unknown>;
 }
 
@@ -54,9 +52,6 @@ export async function actOnCluster(
   switch (request.action) {
     case 'status':
       break;
-    case 'activate':
-      await node.activate(options);
-      break;
     case 'transfer':
       await transfer(node, request.id, timeoutMs);
       break;
@@ -70,12 +65,7 @@ export async function actOnCluster(
         await node.restore(await backupAt(request.backup), {
           ...options,
           ...(request.keepHistory !== undefined && { keepHistory: request.keepHistory }),
-          ...(request.force && { force: true }),
         });
-      break;
-    case 'repair':
-      checkChosen(node, request.id);
-      if (request.dryRun !== true) await node.repair(options);
       break;
     case 'resume':
       await node.effects.resume(request.effect, { from: request.from });
@@ -138,12 +128,6 @@ async function checkRemoval(node: ControlledNode, removed: string, isForced = fa
   const silent = voters.filter((voter) => !status.members.some(({ id, isReachable }) => id === voter && isReachable));
   if (!isForced && 2 * silent.length >= voters.length)
     throw invalid(`removing ${removed} would leave no majority: the leader has not heard from ${silent.join(', ')}`);
-}
-
-/** The request names the member, so that an operator on the wrong machine does not spread the wrong state. */
-function checkChosen(node: ControlledNode, chosen: string): void {
-  const { id } = node.consensus;
-  if (id !== chosen) throw invalid(`this is the node ${id}: to keep the state of ${chosen}, run the repair there`);
 }
 
 function checkLeader(node: ControlledNode, what: string): void {

@@ -1,5 +1,5 @@
 import type { ErrorCode, ErrorFields, Meta, Table } from '../../core/facade.js';
-import type { NodeStatus } from '../../fsm/host/status-types.js';
+import type { NodeStatus } from '../../fsm/node/status-types.js';
 import type {
   ConsumerChange,
   ConsumerChangeReport,
@@ -19,11 +19,9 @@ export interface KeyedRow {
 
 /** What a node can be asked to do with its cluster. */
 export type ClusterAction =
-  | { readonly action: 'status' | 'activate' }
+  | { readonly action: 'status' }
   | { readonly action: 'transfer'; readonly id?: string | undefined }
   | { readonly action: 'remove'; readonly id: string; readonly dryRun?: boolean; readonly force?: boolean }
-  /** Gives all members the state of the member `id`, which must be the node that gets the request. */
-  | { readonly action: 'repair'; readonly id: string; readonly dryRun?: boolean }
   | { readonly action: 'resume'; readonly effect: string; readonly from: 'earliest' | 'restore' | 'latest' | Date }
   /** Deletes the batches up to `offset`. Without `force`, it first waits for the named subscribers. */
   | { readonly action: 'delete-history'; readonly offset: number; readonly dryRun?: boolean; readonly force?: boolean }
@@ -34,7 +32,6 @@ export type ClusterAction =
       readonly dryRun?: boolean;
       /** False restores only the state of a folder. If it is absent, the node's own default applies. */
       readonly keepHistory?: boolean;
-      readonly force?: boolean;
     };
 
 /** The status of a node, and that of its Raft. */

@@ -119,7 +119,6 @@ function dialectOf(escapeFor: unknown): ConnectDialect {
   throw invalid('escapeFor', `escapeFor must be 'postgres', got ${show(escapeFor)}`);
 }
 
-/** Looks up the store's current tables, which change when a cluster activates a release. */
 function tablesOf(store: unknown, dialect: ConnectDialect): (name: string) => ConnectTable {
   const setup = internalsOf(store)[SETUP]?.();
   if (setup === undefined) throw invalid('store', 'store must be a store of the entry `memoir`');

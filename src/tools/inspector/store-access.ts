@@ -1,7 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 
 import { MemoirError } from '../../core/facade.js';
-import { activeStoreOf } from '../../store/facade.js';
 import type { Stores } from '../../tenants/stores-types.js';
 import { HOSTING } from '../../tenants/hosting.js';
 import type { Source } from './source.js';
@@ -20,7 +19,7 @@ export function storeAccess(
   name: string | ((request: IncomingMessage) => string) | undefined,
 ): StoreAccess {
   const isMany = HOSTING in given;
-  if (!isMany && name === undefined) return () => Promise.resolve({ store: activeStoreOf(given) as Source });
+  if (!isMany && name === undefined) return () => Promise.resolve({ store: given as Source });
   if (isMany && (typeof name === 'string' || typeof name === 'function'))
     return (request) => (given as unknown as Stores<Source>).hold(typeof name === 'string' ? name : name(request));
   const message = isMany

@@ -1,4 +1,4 @@
-import type { NodeStatus } from '../../fsm/host/status-types.js';
+import type { NodeStatus } from '../../fsm/node/status-types.js';
 import type { StoreStats } from '../../store/facade.js';
 import type { StoresStats } from '../../tenants/stores-types.js';
 

@@ -1,6 +1,6 @@
 import { MemoirError } from '../../core/facade.js';
-import { NODE } from '../../fsm/host/node-internals.js';
-import type { NodeStatus } from '../../fsm/host/status-types.js';
+import { NODE } from '../../fsm/node/node-internals.js';
+import type { NodeStatus } from '../../fsm/node/status-types.js';
 import { HISTOGRAMS, internalsOf, type Histograms, type StoreStats } from '../../store/facade.js';
 import type { StoresStats } from '../../tenants/stores-types.js';
 import { HOSTING } from '../../tenants/hosting.js';

@@ -1,15 +1,12 @@
-import type { MemberStatus, NodeStatus } from '../../fsm/host/status-types.js';
+import type { MemberStatus, NodeStatus } from '../../fsm/node/status-types.js';
 import type { MeasuredStats } from './measured-stats.js';
 import type { Sample } from './sample.js';
 
 const STATES: readonly NodeStatus['state'][] = ['starting', 'running', 'stale', 'halted', 'closed'];
-const AGREEMENTS: readonly NonNullable<NodeStatus['agreement']>[] = ['agrees', 'diverged', 'disputed', 'unconfirmed'];
 
 /** False if the node may be out of touch with the leader, from which it gets the list of members. */
-export function hasCurrentMembers({ leader, state, agreement, isCaughtUp }: NodeStatus): boolean {
-  // A node that `onDivergence` has stopped still reports to the leader.
-  const isStopped = isCaughtUp ?? (state === 'stale' && agreement === 'diverged');
-  return leader !== undefined && (state === 'running' || isStopped);
+export function hasCurrentMembers({ leader, state }: NodeStatus): boolean {
+  return leader !== undefined && state === 'running';
 }
 
 function ofNode(valueOf: (node: NodeStatus) => number | boolean) {
@@ -24,11 +21,6 @@ function ofMembers(valueOf: (member: MemberStatus) => number | boolean | undefin
       return value === undefined ? [] : { value: Number(value), labels: { member: member.id.toWellFormed() } };
     });
   };
-}
-
-function agreementSamples(stats: MeasuredStats, name: string): readonly Sample[] {
-  const samples = ofMembers(({ agreement }) => agreement && agreement === name)(stats);
-  return samples.map(({ value, labels }) => ({ value, labels: { ...labels, agreement: name } }));
 }
 
 export const OF_NODES = [
@@ -62,7 +54,7 @@ export const OF_NODES = [
     openTelemetry: 'memoir.node.applied_index',
     kind: 'gauge',
     unit: '{entry}',
-    help: 'Index of the last entry that the node has applied.',
+    help: 'Index of the last batch that the node has applied.',
     read: ofNode(({ appliedIndex }) => appliedIndex),
   },
   {
@@ -70,16 +62,8 @@ export const OF_NODES = [
     openTelemetry: 'memoir.node.release',
     kind: 'gauge',
     unit: '{release}',
-    help: 'Number of the release that is active on the node.',
+    help: 'The option release of the node.',
     read: ofNode(({ release }) => release),
-  },
-  {
-    prometheus: 'memoir_node_diverged',
-    openTelemetry: 'memoir.node.diverged',
-    kind: 'gauge',
-    unit: '{node}',
-    help: '1 if an entry has had a different outcome on this node than on others.',
-    read: ofNode(({ divergedAt }) => divergedAt !== undefined),
   },
   {
     prometheus: 'memoir_node_certificate_expiry_timestamp_seconds',
@@ -99,19 +83,11 @@ export const OF_NODES = [
     read: ofMembers(({ isReachable }) => isReachable),
   },
   {
-    prometheus: 'memoir_member_agreement',
-    openTelemetry: 'memoir.member.agreement',
-    kind: 'gauge',
-    unit: '{node}',
-    help: '1 for how the state of the member compares with that of the majority, and 0 for the other cases.',
-    read: (stats: MeasuredStats) => AGREEMENTS.flatMap((name) => agreementSamples(stats, name)),
-  },
-  {
     prometheus: 'memoir_member_lag_entries',
     openTelemetry: 'memoir.member.lag',
     kind: 'gauge',
     unit: '{entry}',
-    help: 'Entries by which the member is behind the leader.',
+    help: 'Batches by which the member is behind the leader.',
     read: ofMembers(({ lag }) => lag),
   },
   {

@@ -15,9 +15,6 @@ const DELAY_MS_MAX = 5000;
 /** An idle mirror looks at the database at least this often, since a failover can lose the last commits. */
 const IDLE_MS = 30_000;
 
-/** Aborts an update during which a node's state machine was replaced. The next update uses the new one. */
-const REPLACED = new Error('the store of the mirror was replaced');
-
 /** A call of `sync`. */
 interface Waiter {
   readonly offset: number;
@@ -29,8 +26,8 @@ interface Waiter {
 export class RunningMirror implements Mirror {
   position: Position | undefined;
   failure: MemoirError | undefined;
-  #settings: MirrorSettings;
-  #updater: Updater;
+  readonly #settings: MirrorSettings;
+  readonly #updater: Updater;
   readonly #subscription: Subscription;
   readonly #waiters = new Set<Waiter>();
   #running: Promise<void> | undefined;
@@ -97,8 +94,7 @@ export class RunningMirror implements Mirror {
     this.#running = undefined;
     if (this.#closing !== undefined) return;
 
-    const isBehind =
-      this.#resets > 0 || this.#settings.isReplaced() || (this.position?.offset ?? -1) < this.#settings.store.head;
+    const isBehind = this.#resets > 0 || (this.position?.offset ?? -1) < this.#settings.store.head;
     const isAwaited = this.#waiters.size > 0;
     if ([...this.#waiters].some((waiter) => !waiters.has(waiter))) this.#start();
     else if (this.failure !== undefined) this.#schedule(this.#retryMs);
@@ -123,7 +119,6 @@ export class RunningMirror implements Mirror {
   async #update(waiters: ReadonlySet<Waiter>): Promise<void> {
     const resets = this.#resets;
     try {
-      if (this.#settings.isReplaced()) this.#renew();
       const update = await this.#transactFromFloor(resets > 0);
       if (update === undefined) return;
       const { state, warnings = [] } = update;
@@ -143,16 +138,9 @@ export class RunningMirror implements Mirror {
     } catch (error) {
       // Do not report an error after closing, or after a restore, which the next update handles.
       if (this.#closing !== undefined || this.#resets > resets) return;
-      if (error === REPLACED) return;
       if (error instanceof MemoirError && error.code === 'StoreClosed') void this.close();
       else this.#fail(error, waiters);
     }
-  }
-
-  /** Reinitializes the mirror with the store's current definitions, as after a restart. */
-  #renew(): void {
-    this.#settings = this.#settings.renew();
-    this.#updater = new Updater(this.#settings);
   }
 
   /** Starts again if the log drops batches that the transaction was about to read. */
@@ -171,14 +159,11 @@ export class RunningMirror implements Mirror {
   }
 
   #transact(wasReset: boolean): Promise<Update | undefined> {
-    const { database, name, isReplaced } = this.#settings;
+    const { database, name } = this.#settings;
     return database.transaction(name, (run) => {
       const query: Query = (text, values) =>
         this.#closing === undefined ? run(text, values) : Promise.reject(this.#closedError());
-      return this.#updater.update(query, wasReset).finally(() => {
-        // Rows of the next release must not be committed in the columns of this one.
-        if (isReplaced()) throw REPLACED;
-      });
+      return this.#updater.update(query, wasReset);
     });
   }
 

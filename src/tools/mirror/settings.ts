@@ -7,7 +7,7 @@ import {
   type NameTrace,
   type Tables,
 } from '../../core/facade.js';
-import { activeStoreOf, internalsOf, SETUP, type ReadableStore, type StoreSetup } from '../../store/facade.js';
+import { internalsOf, SETUP, type ReadableStore, type StoreSetup } from '../../store/facade.js';
 import { digestOfText } from '../../web/protocol/definitions.js';
 import type { Database } from './databases/database.js';
 import type { Pool } from './databases/mirror-pool.js';
@@ -26,10 +26,6 @@ export interface MirrorSettings extends Pick<StoreSetup, 'onError' | 'whenErased
   readonly versions: () => string;
   /** True if a batch changes mirrored rows in ways that its changes do not show. */
   readonly isOutdatedBy: (batch: AnyBatch) => boolean;
-  /** True once the store of a node has other definitions, or another history. */
-  readonly isReplaced: () => boolean;
-  /** The settings for what the store has now. @throws `OptionInvalid` */
-  readonly renew: () => MirrorSettings;
   readonly store: Source;
   readonly database: Database;
   readonly layout: Layout;
@@ -59,16 +55,12 @@ const OPTIONS = [
 ];
 const TIMEOUT_MS_MAX = 3_600_000;
 
-/**
- * @param opened the database, if the mirror has one already
- * @throws `OptionInvalid`
- */
-export function mirrorSettings(store: unknown, options: AnyOptions, opened?: Database): MirrorSettings {
+/** @throws `OptionInvalid` */
+export function mirrorSettings(store: unknown, options: AnyOptions): MirrorSettings {
   const setup = internalsOf(store)[SETUP]?.();
   if (setup === undefined) throw invalid('the first argument must be a store of the entry `memoir`');
   checkOptions('mirror', options, OPTIONS);
-  // A running mirror continues when a cluster activates a release that has the requirement.
-  if (opened === undefined) setup.checkEnvironment();
+  setup.checkEnvironment();
   const { name = 'default', prefix = '', expireEvents = false, timeoutMs = 30_000, onError = setup.onError } = options;
   checkName('name', name);
   if (prefix !== '') checkName('prefix', prefix);
@@ -76,7 +68,7 @@ export function mirrorSettings(store: unknown, options: AnyOptions, opened?: Dat
     throw invalid(`timeoutMs must be a whole number from 1 to ${TIMEOUT_MS_MAX}, got ${show(timeoutMs)}`);
   if (typeof onError !== 'function') throw invalid(`onError must be a function, got ${show(onError)}`);
 
-  const source = activeStoreOf(store) as Source;
+  const source = store as Source;
   const visible = source.read((db) => setup.schema.tables.filter((table) => table.name in db));
   const tables = chosen('tables', visible, options.tables);
   const events = chosen('events', setup.schema.events ?? [], options.events);
@@ -84,8 +76,8 @@ export function mirrorSettings(store: unknown, options: AnyOptions, opened?: Dat
   checkExpiry(expireEvents, events.length > 0 && !setup.retainsAll);
   const layout = layoutOf(tables, events, prefix);
   const mark = `memoir_mirror_${digestOfText(name)}`;
-  const database = opened ?? databaseOf(options, timeoutMs);
-  const { whenErased, findFloor, environment, environmentMismatch, isReplaced = () => false } = setup;
+  const database = databaseOf(options, timeoutMs);
+  const { whenErased, findFloor, environment, environmentMismatch } = setup;
   const trace: MirrorSettings['trace'] = (target, field) =>
     setup.trace(target.isEvent ? 'events' : 'tables', target.source, field);
   const versions = (): string => {
@@ -104,8 +96,7 @@ export function mirrorSettings(store: unknown, options: AnyOptions, opened?: Dat
     environmentMismatch,
     trace,
   };
-  const renew = (): MirrorSettings => mirrorSettings(store, options, database);
-  return { ...ofStore, isReplaced, renew, database, layout, name, mark, timeoutMs, expireEvents, onError, prefix };
+  return { ...ofStore, database, layout, name, mark, timeoutMs, expireEvents, onError, prefix };
 }
 
 function checkExpiry(expireEvents: boolean, losesEvents: boolean): void {

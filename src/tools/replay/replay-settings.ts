@@ -95,7 +95,7 @@ function sourceOf({ settings, metadata }: FullParts, { commands, entries }: Opti
       'must be an iterable of the replicated log: a state machine records no commands, ' +
         'unless the release of its node has the option record',
     );
-  return new EntrySource(byName, entries, settings.sharedCodec ?? settings.codec);
+  return new EntrySource(byName, entries, settings.codec);
 }
 
 function checkIgnored({ engine, settings }: FullParts, ignore: unknown): void {

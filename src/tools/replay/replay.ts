@@ -17,12 +17,11 @@ import { ReplayTarget } from './running/replay-target.js';
  * otherwise. Not all nondeterminism is noticed. The replay misses `node:crypto` values in non-key fields, and ids
  * swapped between rows of one table.
  *
- * In a cluster, every node records the commands of servers and of `node.run`, and `replay` takes `node.store`. It
+ * In a cluster, the leader records the commands of servers and of `node.run`, and `replay` takes `node.store`. It
  * compares the answer of a `node.run` only if the call had an `id`.
  *
  * A state machine from `createFsm` records no commands. If your consensus library can read its log, fork the machine's
  * `store`, and pass the log's entries to `replay` as `entries`. You can compare the results, but not merge them.
- * `hashicorpRaft` cannot return its entries, so a cluster replays recorded commands instead.
  *
  * @param store the store that was forked; it is only read
  * @throws (rejects) `OptionInvalid`, `DefinitionInvalid`, `OffsetInFuture`, `OffsetCompacted`, `WaitAborted`,

@@ -6,7 +6,7 @@ import {
   type ConsensusListener,
   type ConsensusPlan,
   type LocalConsensus,
-} from '../../fsm/host/consensus.js';
+} from '../../fsm/node/consensus.js';
 import { readAll } from '../../fsm/replicated-fsm.js';
 import type { Entry } from '../../fsm/types.js';
 
@@ -34,8 +34,6 @@ export class LocalCluster {
   readonly #servers = new Map<string, Server>();
   readonly #entries: Entry[] = [];
   readonly #announcements = new Subject<void>();
-  /** The newest backup that was restored. */
-  #backup: Snapshot | undefined;
   #index = 0;
   #term = 0;
   #leader: string | undefined;
@@ -66,7 +64,7 @@ export class LocalCluster {
     for (const { node } of this.#servers.values()) node?.listener.onLeader(id);
   }
 
-  /** Commits an entry without a node, such as a command that `createFsm` has encoded. Returns its index. */
+  /** Commits an entry without a node. Returns its index. */
   append(data: Uint8Array): number {
     this.#entries.push({ index: ++this.#index, term: this.#term, data });
     this.#deliverToAll();
@@ -96,7 +94,6 @@ export class LocalCluster {
       requestLeader: (request) => this.#request(request),
       transferLeadership: () => asLeader(() => this.#electOther(id)),
       compact: (upTo) => this.#compact(server, node, upTo),
-      restore: (bytes, index) => asLeader(() => this.#restore(bytes, index)),
       close: stop,
       [ANNOUNCEMENTS]: this.#announcements,
     };
@@ -123,7 +120,6 @@ export class LocalCluster {
     if (node === undefined) return;
     const leader = this.#servers.get(this.#leader ?? '') ?? server;
     if (server.stored < leader.deleted) install(server, leader.snapshot!);
-    if (this.#backup !== undefined && server.stored < this.#backup.index) install(server, this.#backup);
     server.stored = this.#index;
     await node.calls.run(async () => {
       const { snapshot, stored } = server;
@@ -142,12 +138,6 @@ export class LocalCluster {
     const bytes = await readAll(snapshot.persist()).finally(() => snapshot.release());
     if (index >= (server.snapshot?.index ?? 0)) server.snapshot = { index, bytes };
     server.deleted = Math.max(server.deleted, upTo);
-  }
-
-  #restore(bytes: Uint8Array, index: number): void {
-    this.#index = Math.max(this.#index, index) + 1;
-    this.#backup = { index: this.#index, bytes };
-    this.#deliverToAll();
   }
 }
 

@@ -351,6 +351,8 @@ export class CommitQueue implements Committer {
     const { appender, sharing } = this.#parts;
     const ms = timeLimitFor(group[0]!.body.length, appender.caps.bodyBytesMax, sharing!.timeoutMs);
     await platform.wait(ms, answered);
+    // After a pause of the process, the answer may be waiting behind this timer.
+    if (!answered.aborted) await platform.pause();
     if (answered.aborted) return;
     this.#unanswered = timedOutError(ms, sharing!.lastFailure());
     this.#revertFrom(group.length);

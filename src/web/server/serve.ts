@@ -1,6 +1,6 @@
 import type { Commands } from '../../features/commands/command-types.js';
 import { warnOnce, type EventSchemas, type NoEvents, type Tables } from '../../core/facade.js';
-import { NODE, type NodeInternals } from '../../fsm/host/node-internals.js';
+import { NODE, type NodeInternals } from '../../fsm/node/node-internals.js';
 import { HALTED, type ReplicatedFsm } from '../../fsm/replicated-fsm.js';
 import type { ReadableStore } from '../../store/facade.js';
 import type { User } from '../../features/sessions/caller.js';
@@ -10,7 +10,7 @@ import { warnOfOpenChildren } from './access/open-children.js';
 import { Policy } from './access/policy.js';
 import { withoutRepeatedRuleErrors } from './access/rule-mistakes.js';
 import { Authenticator } from './authenticator.js';
-import { machineRouting } from './cluster/machine-routing.js';
+import { halted, machineRouting } from './cluster/machine-routing.js';
 import { NODE_OPTION_NAMES, type ServeNodeOptions } from './cluster/node-options.js';
 import { nodeRouting } from './cluster/node-routing.js';
 import { directRun } from './commands/direct-run.js';
@@ -69,12 +69,11 @@ export function serve<
   options: ServeStoresOptions<NoInfer<S>, NoInfer<E>, U, X, C>,
 ): DrainableHandler<U, C>;
 /**
- * Makes a node of a cluster available over HTTP. Every node takes commands, and the handler serves whichever release is
- * active. A node that is starting or has halted answers 503.
+ * Makes a node of a cluster available over HTTP. Every node takes commands, and passes them to the leader.
+ * A node that is starting or has halted answers 503.
  *
  * @param node the result of `openNode`
- * @throws `DefinitionInvalid` if an option is invalid for one of the node's releases, or if the rules might not be
- *   right for the tables of the previous one: pass `previous` then
+ * @throws `DefinitionInvalid` if an option is invalid
  *
  * @example
  * ```ts
@@ -92,11 +91,10 @@ export function serve<
   E extends EventSchemas = NoEvents,
   U extends User = User,
   const X = unknown,
-  P = undefined,
   C extends Commands<S, E> = Commands<S, E>,
 >(
-  node: { readonly store: ReadableStore<S, E>; readonly consensus: object; readonly previous: P | undefined },
-  options: ServeNodeOptions<NoInfer<S>, NoInfer<E>, U, X, NoInfer<P>, C>,
+  node: { readonly store: ReadableStore<S, E>; readonly consensus: object },
+  options: ServeNodeOptions<NoInfer<S>, NoInfer<E>, U, X, C>,
 ): DrainableHandler<U, C>;
 // This overload is redundant. But with four overloads, TypeScript 5 reports only the last one's error, which is clear.
 /** Makes a state machine available over HTTP. It takes commands if you pass `propose`. */
@@ -165,7 +163,8 @@ export function serveRoutes(served: object, options: unknown, routesOf: typeof c
   return createHandler(served, given, (parts) => {
     const authenticator = new Authenticator(given, parts);
     const routes = routesOf(served, parts, given);
-    if (HALTED in served) return { authenticator, ...machineRouting(served as ReplicatedFsm, routes, parts, given) };
+    const outage = () => (served as ReplicatedFsm)[HALTED] && halted((served as ReplicatedFsm)[HALTED]!);
+    if (HALTED in served) return { authenticator, ...machineRouting(outage, routes, parts, given) };
     const router = new Router(routes, given.prefix);
     return { authenticator, router, readAs: readAs(parts, (_user, _request, read) => read(parts)) };
   });
@@ -173,7 +172,7 @@ export function serveRoutes(served: object, options: unknown, routesOf: typeof c
 
 function serveNode(node: NodeInternals, options: unknown): DrainableHandler {
   const given = checkOptions(options, NODE_OPTION_NAMES);
-  return createHandler(node.newest.encoder, given, (parts) => nodeRouting(node, parts, given));
+  return createHandler({ store: node.store, [NODE]: node }, given, (parts) => nodeRouting(node, parts, given));
 }
 
 function createHandler(
@@ -193,7 +192,7 @@ function createHandler(
     store,
     policy,
     definitions: servedDefinitions(policy),
-    canLag: HALTED in served,
+    canLag: HALTED in served || NODE in served,
     limits,
     users: new UserLimits(limits),
     scheduler: new Scheduler(),

@@ -55,4 +55,23 @@ export const EDITS: readonly Edit[] = [
   },
   { step: FOR_AWAIT, path: 'examples/bank/bank.ts', from: 'Array.from(bank.stream', to: 'Array.fromAsync(bank.stream' },
   { step: FOR_AWAIT, from: 'of statement(bank', to: 'of await statement(bank' },
+  { step: 'Remove what no longer exists', path: 'docs/cluster/upgrades.md', from: ' previous: v1,', to: '' },
+  {
+    step: 'It needs no `previous`',
+    path: 'docs/cluster/upgrades.md',
+    from: /^console\.log\(await b\.(previous|read.*catch).*$/gm,
+    to: '',
+  },
+  {
+    step: 'pass `stateHash: true` to `openNode`',
+    path: 'examples/raft-task-server/node.ts',
+    from: 'await openNode({',
+    to: '$& stateHash: true,',
+  },
+  {
+    step: 'Retry after `ReleaseInactive`',
+    path: 'examples/recipes/lock-service.ts',
+    from: "'ActivationPending'",
+    to: "'ReleaseInactive'",
+  },
 ];

@@ -1,23 +1,21 @@
-import { join } from 'node:path';
-
-import { describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, vi } from 'vitest';
 
 import { readHead } from '../../../src/codecs/bytes/avro-container.js';
 import { ByteReader } from '../../../src/codecs/bytes/byte-reader.js';
-import { createFsm, type Entry } from '../../../src/entries/fsm.js';
-import { fileLog } from '../../../src/entries/log-file.js';
-import { localCluster } from '../../../src/tools/testing/local-cluster.js';
+import { createFsm } from '../../../src/entries/fsm.js';
+import { OldMachine } from '../../../src/fsm/node/upgrade/old-machine.js';
 import { program, summaryOf } from '../../compatibility/golden/generators/nodes/rules-e1a2723.js';
+import type { StoredLog } from '../../compatibility/golden/generators/releases/clusters-1f6edc7.js';
 import golden from '../../compatibility/golden/rules-e1a2723.json' with { type: 'json' };
 import switched from '../../compatibility/golden/switched-8.json' with { type: 'json' };
-import { decoded, follower, testCluster, upgradeOf } from '../../support/state-machines/nodes.js';
+import { decoded } from '../../support/state-machines/nodes.js';
+import { lastOldOffset, oldCluster, upgradeThrough } from '../../support/state-machines/old-clusters.js';
+import { tableIn } from '../../support/state-machines/untyped-reads.js';
 
 /** The commands that the current rules reject. */
 const REFUSED = ['undefinedInPatch', 'freezeRows', 'readOnlyDates', 'requireStableRows', 'requireFreshProjections'];
 
 const [plainMachine] = golden.machines;
-// Without frozen rows, `freezeRows` changes the memory but not the folder, which would differ after a restart.
-const storedNode = golden.nodes.find(({ options }) => options.edition === 2027.1)!;
 const mixedNode = golden.nodes.find(({ options }) => options.edition === 2027)!;
 const formatOf = (data: Uint8Array) => data[0];
 
@@ -26,17 +24,6 @@ function machine(options: object = {}) {
   const propose = (data: Uint8Array) => fsm.apply({ index: fsm.appliedIndex + 1, term: 1, data });
   const run = (name: string) => propose(fsm.encode(name as 'fill', null)).status;
   return { fsm, propose, run, rejected: () => REFUSED.filter((name) => run(name) === 'rejected') };
-}
-
-/** A cluster of one, whose log has these entries. */
-async function clusterWith(entries: readonly Entry[]) {
-  const cluster = localCluster();
-  const ignore = () => Promise.resolve();
-  const seed = await cluster.member('a').start({ apply: ignore, restore: ignore, onLeader: () => {} } as never);
-  await seed.readBarrier();
-  for (const { data } of entries) await seed.propose(data);
-  await seed.close();
-  return cluster;
 }
 
 describe('a machine with entries of 0.12', () => {
@@ -170,75 +157,47 @@ describe('an empty machine', () => {
 });
 
 describe('a node with entries of 0.12', () => {
-  const summary = (node: { store: unknown; stateHash(): string }) =>
-    summaryOf({ store: node.store as never, stateHash: node.stateHash() });
+  afterEach(() => void vi.unstubAllEnvs().restoreAllMocks());
+
+  /** @param options those of the old program. The entries record all but two of them. */
+  async function upgraded(log: StoredLog, { freezeRows, updateCopy }: Record<string, unknown>, hasFolders = false) {
+    vi.stubEnv('MEMOIR_PREVIOUS_OPTIONS', JSON.stringify({ freezeRows, updateCopy }));
+    // A handler that has changed a stored row in place leaves a hash that only its machine has.
+    const { mock } = vi.spyOn(OldMachine.prototype, 'toBytes');
+    const cluster = oldCluster(log, { hasFolders });
+    const node = await upgradeThrough(cluster, [program()]);
+    const head = await lastOldOffset(node);
+    const stateHash = (mock.contexts.at(-1) as OldMachine).parts.metadata.hash!.at(head)!;
+    const store = { head, batch: (offset: number) => node.store.batch(offset) };
+    return { ...cluster, node, summary: await summaryOf({ store: store as never, stateHash }) };
+  }
 
   it.each(golden.nodes)('gives them the outcomes of $options', async ({ options, entries, ...wanted }) => {
-    const { mode, ...release } = program();
-    const { freezeRows } = options as { freezeRows?: boolean };
-    // The record decides, whether the release still has its options or not.
-    for (const stated of [options, { freezeRows }]) {
-      const { node, listener } = await follower({ ...upgradeOf({ ...release, ...stated }, release), mode });
-      await listener.apply(decoded(entries));
-      expect(await summary(node)).toEqual(wanted);
-    }
+    const { summary } = await upgraded({ entries }, { ...options, updateCopy: undefined });
+    expect({ ...summary, sequences: summary.sequences.toSorted() }).toEqual({
+      ...wanted,
+      sequences: wanted.sequences.toSorted(),
+    });
   });
 
-  it.each(golden.machines)('applies those of createFsm with $options', async ({ options, entries, stateHash }) => {
-    const { mode, ...release } = program();
-    const { node, listener } = await follower({ ...upgradeOf({ ...release, ...options }, release), mode });
-    await listener.apply(decoded(entries));
-    expect(node.stateHash()).toBe(stateHash);
+  it.each(golden.machines)('applies those of createFsm with $options', async ({ options, entries, ...wanted }) => {
+    const { summary } = await upgraded({ entries }, options);
+    expect(summary).toMatchObject({ rejected: wanted.rejected, stateHash: wanted.stateHash });
   });
 
-  it.each([false, true])('gets the current rules with the next release (folder: %s)', async (hasFolders) => {
-    const { open, errors } = testCluster({ hasFolders });
-    const cluster = await clusterWith(decoded(mixedNode.entries));
-    const options = { ...upgradeOf(program()), activation: 'manual' };
-    const rejectedBy = async ({ run }: { run(name: string, input: null): Promise<unknown> }) => {
-      const outcomes = await Promise.allSettled(REFUSED.map((name) => run(name, null)));
-      return REFUSED.filter((_, i) => outcomes[i]!.status === 'rejected');
-    };
-    const node = await open('a', options, cluster.member('a'));
-    await node.read(() => undefined);
-    expect(await rejectedBy(node.previous!)).toEqual(mixedNode.rejected);
-    await node.activate();
-    expect(await rejectedBy({ run: (name, input) => node.run(name, input) })).toEqual(REFUSED);
-    const hash = node.stateHash();
+  it.each([false, true])('runs later commands under the current rules (folder: %s)', async (hasFolders) => {
+    const { node, errors, open } = await upgraded(mixedNode, mixedNode.options, hasFolders);
+    const outcomes = await Promise.allSettled(REFUSED.map((name) => node.run(name, null)));
+    expect(REFUSED.filter((_, i) => outcomes[i]!.status === 'rejected')).toEqual(REFUSED);
+    const rowsIn = (db: object) =>
+      ['jobs', 'meetings', 'lists', 'shouts', 'totals'].map((name) => [...tableIn(db, name).scan()]);
+    const rows = await node.read(rowsIn);
     await node.close();
-    const again = await open('a', options, cluster.member('a'));
-    expect([await again.read(() => again.stateHash()), errors]).toEqual([hash, []]);
+    expect([await (await open('a', program())).read(rowsIn), errors]).toEqual([rows, []]);
   });
 
-  it('halts at their activation, and refuses their folder, unless the release is `previous`', async () => {
-    const advice = 'Set `release: 2`, even if nothing else has changed, and pass release 1 as `previous`';
-    const bare = await follower(program());
-    await bare.listener.apply(decoded(storedNode.entries));
-    expect([bare.node.appliedIndex, bare.node.status().halted]).toEqual([0, expect.stringContaining(advice)]);
-
-    const log = fileLog({ dir: join(testCluster().root, 'node') });
-    const { node, listener } = await follower({ ...upgradeOf(program()), log });
-    await listener.apply(decoded(storedNode.entries));
-    await node.close();
-    const refusal = { code: 'SchemaIncompatible', message: expect.stringContaining(advice) };
-    await expect(follower({ ...program(), log })).rejects.toMatchObject(refusal);
-    expect((await follower({ ...upgradeOf(program()), log })).node.stateHash()).toBe(storedNode.stateHash);
-  });
-
-  it('takes the unrecorded options of a bare machine from a whole release', async () => {
-    const { options, entries, stateHash } = golden.machines.find((one) => one.options.updateCopy === 'shallow')!;
-    const advice = 'pass `release: 2, previous: { ...definitions, ...previous }`';
-    await expect(follower({ ...program(), previous: options })).rejects.toThrow(advice);
-    const previous = { ...program(), ...options };
-    const { node, listener } = await follower({ ...program(), lineage: 'golden', release: 2, previous });
-    await listener.apply(decoded(entries));
-    expect(node.stateHash()).toBe(stateHash);
-  });
-
-  it('halts, and activates nothing, if the cluster ends with the release before `previous`', async () => {
-    const cluster = await clusterWith(decoded(storedNode.entries));
-    const node = await testCluster().open('a', upgradeOf(upgradeOf(program())), cluster.member('a'));
-    await expect.poll(() => node.status().halted).toContain('pass release 1 as `previous`');
-    expect([node.status().release, node.stateHash()]).toEqual([1, storedNode.stateHash]);
+  it.each(['freezeRows', '{"freezeRows":1}'])('refuses MEMOIR_PREVIOUS_OPTIONS=%s', async (text) => {
+    vi.stubEnv('MEMOIR_PREVIOUS_OPTIONS', text);
+    await expect(upgradeThrough(oldCluster(mixedNode), [program()])).rejects.toThrow('must be');
   });
 });

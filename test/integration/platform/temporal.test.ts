@@ -13,16 +13,11 @@ async function run(mode: string): Promise<{ outcomes: unknown[]; bare: string; w
 
 // Some builds of Node 26 have no Temporal: see src/features/past-states/timeline/time-zone.ts.
 describe.runIf('Temporal' in globalThis)('Temporal.Now', () => {
-  it('gets a warning in a fold, a command and a migration step, and changes no outcome', async () => {
+  it('gets a warning in a fold and in a command, and changes no outcome', async () => {
     const { outcomes, warnings } = await run('development');
     expect(outcomes).toEqual([true, true, true, true, true, true]);
     expect(warnings.filter((one) => one.includes('Temporal')).map((one) => one.split(' used Temporal.Now')[0])).toEqual(
-      [
-        'ImpureFunction: a fold of days',
-        'ImpureCommand: the command put',
-        'ImpureFunction: the command put',
-        'ImpureFunction: the migration step of rows to version 2',
-      ],
+      ['ImpureFunction: a fold of days', 'ImpureCommand: the command put'],
     );
   });
 

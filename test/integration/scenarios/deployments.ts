@@ -188,7 +188,6 @@ export function onCluster(onError: OnError, consensusOf: ConsensusOf, root = tes
     openNode({
       ...release,
       ...WINDOW,
-      ...(active && { previous: active, activation: 'manual' }),
       consensus: consensusOf(id),
       log: fileLog({ dir: join(root, id) }),
       onError,
@@ -210,12 +209,8 @@ export function onCluster(onError: OnError, consensusOf: ConsensusOf, root = tes
     served: all,
     run: (name, input) => runServed(first() as never, active!, name, input).then(catchUp),
     async deploy(next) {
-      const release = { ...next, release: (active?.release ?? 0) + 1, subscriptions: ['broker'], ...OF_CLUSTERS };
-      for (const id of NODE_IDS) {
-        await restart(id, release);
-        if (active) await catchUp();
-      }
-      if (active) await first().activate();
+      const release = { ...next, release: (active?.release ?? 0) + 1, subscriptions: ['broker'], record: true };
+      for (const id of NODE_IDS) await restart(id, release);
       await Promise.all(all().map((node) => node['rebuild' in next ? 'waitForRelease' : 'waitForRebuilds']()));
       active = release;
     },
@@ -231,13 +226,14 @@ export function onCluster(onError: OnError, consensusOf: ConsensusOf, root = tes
   };
 }
 
-/** The options that the manual gives a release, so that its cluster can correct its past. */
-const OF_CLUSTERS = { record: true, rebuild: 'online' } as const;
-
 /** A cluster has these methods on its node. A single store has them itself, and scenarios call them there. */
 const NODE_METHODS = ['undo', 'merge', 'erase', 'waitForRebuilds'];
 
 function withMethodsOfNode(node: { readonly store: object }): ShopStore {
-  const methods = NODE_METHODS.map((name) => [name, (Reflect.get(node, name) as () => unknown).bind(node)]);
-  return Object.assign(Object.create(node.store), Object.fromEntries(methods)) as ShopStore;
+  const get = (store: object, name: string | symbol): unknown => {
+    const owner = NODE_METHODS.includes(name as string) ? node : store;
+    const value: unknown = Reflect.get(owner, name);
+    return typeof value === 'function' ? value.bind(owner) : value;
+  };
+  return new Proxy(node.store, { get }) as ShopStore;
 }

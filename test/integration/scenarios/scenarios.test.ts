@@ -25,7 +25,6 @@ import {
   type OnError,
 } from './deployments.js';
 import { SCENARIOS, type Task } from './scenarios.js';
-import { shop } from './shop.js';
 import { siteOf, type Deployment, type Site } from './site.js';
 
 const COLUMNS = ['memory', 'folder', 'PostgreSQL', 'etcd, JetStream', 'tenant', 'cluster'] as const;
@@ -68,8 +67,10 @@ const DATABASES: NamedDeployment[] = [
 
 const DEPLOYMENTS = process.env['MEMOIR_SCENARIOS'] === 'databases' ? DATABASES : DEFAULT_DEPLOYMENTS;
 
-/** An error whose message `says` what to do, or a method that the store `lacks`, in its type as well. */
-type Refusal = { readonly says: RegExp } | { readonly lacks: string };
+/** An error whose message `says` what to do. */
+interface Refusal {
+  readonly says: RegExp;
+}
 
 const REFUSALS: Partial<Record<Column, Partial<Record<Task, Refusal>>>> = {
   memory: {
@@ -85,18 +86,10 @@ const REFUSALS: Partial<Record<Column, Partial<Record<Task, Refusal>>>> = {
   'etcd, JetStream': {
     'erase a person': { says: /Use `fileLog` or `postgresLog`/ },
   },
-  cluster: {
-    'move data with an upgrade': { says: /keep the old tables until a command has moved their rows/ },
-    'rebuild a projection without a restart': { lacks: 'rebuild' },
-  },
 };
 
 /** Returns what the table must say. Anything but a success or the expected refusal fails the test. */
 async function resultOf(task: Task, site: Site, refusal: Refusal | undefined): Promise<string> {
-  if (refusal !== undefined && 'lacks' in refusal) {
-    expect(await site.deploy(shop)).not.toHaveProperty(refusal.lacks);
-    return `no \`${refusal.lacks}\``;
-  }
   if (refusal === undefined) {
     await SCENARIOS[task](site);
     for (const store of site.stores()) store.check({ report: true });

@@ -8,7 +8,6 @@ import { certificate } from '../../support/network/certificate.js';
 import type * as Client from './client.js';
 import { Network } from './network.js';
 import { NodeProcess, type Ending, type Report, type Version } from './node-process.js';
-import type { Order } from './program.js';
 
 export const { allNotes, connectTo } = (await import(join(inject('installed'), 'client.js'))) as typeof Client;
 
@@ -28,10 +27,7 @@ export async function timed(what: string, step: () => Promise<unknown>): Promise
   console.log(`${what}: ${Math.round(performance.now() - start)} ms`);
 }
 
-/** What all nodes get. */
-type Settings = Pick<Order, 'onDivergence' | 'parksTimers'>;
-
-interface Founding extends Settings {
+interface Founding {
   readonly hasProxies?: boolean;
   /** By id, for the nodes that do not use the default. */
   readonly electionMs?: Readonly<Record<string, number>>;
@@ -51,7 +47,6 @@ export class Cluster {
   readonly #started: NodeProcess[] = [];
   readonly #ports: readonly number[];
   readonly #tls = certificate(this.folder, 'cluster');
-  #settings: Settings = {};
   #electionMs: Founding['electionMs'];
 
   private constructor(ports: readonly number[]) {
@@ -63,12 +58,11 @@ export class Cluster {
   }
 
   /** Starts three nodes of the first release. */
-  static async found({ hasProxies, version, electionMs, ...settings }: Founding = {}): Promise<Cluster> {
+  static async found({ hasProxies, version, electionMs }: Founding = {}): Promise<Cluster> {
     const cluster = new Cluster(await freePorts(2 * IDS.length));
-    cluster.#settings = settings;
     cluster.#electionMs = electionMs;
     if (hasProxies === true) await cluster.#startProxies();
-    await Promise.all(FOUNDERS.map((id) => cluster.start(id, [1], version)));
+    await Promise.all(FOUNDERS.map((id) => cluster.start(id, 1, version)));
     await cluster.untilActive(1);
     return cluster;
   }
@@ -92,7 +86,7 @@ export class Cluster {
     return client;
   }
 
-  async start(id: string, releases: Order['releases'], version?: Version): Promise<void> {
+  async start(id: string, release: number, version?: Version): Promise<void> {
     const founders = Object.fromEntries(FOUNDERS.map((one) => [one, this.#address(one)]));
     const entrance =
       id in founders ? { bootstrap: founders } : { join: [...this.nodes.keys()].map((one) => this.#address(one)) };
@@ -108,12 +102,11 @@ export class Cluster {
       ...(electionMs !== undefined && { electionMs }),
     };
     const order = {
-      releases,
+      release,
       raft,
       dir: join(this.folder, id),
       port: this.#httpPort(id),
       inbox: this.inbox,
-      ...this.#settings,
     };
     const node = new NodeProcess(order, (report) => this.reports.push(report), version);
     this.#started.push(node);

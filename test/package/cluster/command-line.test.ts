@@ -22,10 +22,10 @@ async function found() {
   });
   const [a, b, c, ...spare] = (await freePorts(5)).map((port) => `127.0.0.1:${port}`);
   const bootstrap: Record<string, string> = { a: a!, b: b!, c: c! };
-  const start = async (id: string, releases: Order['releases'], options?: Partial<Order['raft']>) => {
+  const start = async (id: string, release: number, options?: Partial<Order['raft']>) => {
     const raft = { id, snapshotEvery: 20, entriesKept: 20, ...(options ?? { address: bootstrap[id]!, bootstrap }) };
-    const order = { releases, raft, dir: join(cwd, id), port: 0, inbox: join(cwd, 'inbox') };
-    nodes[id] = new NodeProcess({ ...order, activation: 'manual' }, () => undefined);
+    const order = { release, raft, dir: join(cwd, id), port: 0, inbox: join(cwd, 'inbox') };
+    nodes[id] = new NodeProcess(order, () => undefined);
     await nodes[id].opened;
     await nodes[id].call('openControlSocket');
   };
@@ -43,17 +43,17 @@ async function found() {
       expect({ ...status, code: ended.code }).toMatchObject({ ...fields, code });
       return status;
     });
-  await Promise.all(Object.keys(bootstrap).map((id) => start(id, [1])));
+  await Promise.all(Object.keys(bootstrap).map((id) => start(id, 1)));
   return { nodes, spare, start, memoir, untilStatus, first: await untilStatus('a', 0) };
 }
 
-it('transfers, restores, removes and activates', async () => {
+it('transfers, restores, removes, and shows a deploy', async () => {
   const { nodes, start, memoir, untilStatus } = await found();
   expect(await memoir('cluster a/store transfer b')).toMatchObject({ ...DONE, out: 'the leader is b\n' });
   expect(await memoir('cluster b/store transfer')).toMatchObject({ ...DONE, out: expect.stringMatching(/is [ac]/) });
   expect(await memoir('cluster b/store transfer a')).toMatchObject(DONE);
 
-  const { index } = await nodes['a']!.call('add', 'first', 60_000);
+  const { offset } = await nodes['a']!.call('add', 'first', 60_000);
   await nodes['a']!.call('increment', 'n');
   await until(async () => expect((await memoir('rows a/store notes --json')).out).toContain('"runs":1'));
   expect(await memoir('backup a/store backup')).toMatchObject(DONE);
@@ -61,14 +61,14 @@ it('transfers, restores, removes and activates', async () => {
   expect(await memoir('cluster b/store restore backup --yes')).toMatchObject(failure(1, 'run it on a'));
   expect(await memoir('cluster a/store restore backup --no-keep-history --yes')).toMatchObject(DONE);
   expect(await nodes['b']!.call('count', 'n', 60_000)).toBe(1);
-  await expect(nodes['b']!.call('jobsAt', index)).rejects.toMatchObject({ code: 'OffsetCompacted' });
+  await expect(nodes['b']!.call('jobsAt', offset)).rejects.toMatchObject({ code: 'OffsetCompacted' });
 
   await nodes['c']!.stop('a crash');
   expect(await memoir('cluster a/store restore backup --yes')).toMatchObject(DONE);
-  await start('c', [1]);
+  await start('c', 1);
   for (const node of Object.values(nodes)) {
     expect(await node.call('count', 'n', 60_000)).toBe(1);
-    expect(await node.call('jobsAt', index)).toEqual([{ id: 'first', runs: 1 }]);
+    expect(await node.call('jobsAt', offset)).toEqual([{ id: 'first', runs: 1 }]);
   }
 
   await nodes['c']!.stop('a crash');
@@ -80,19 +80,20 @@ it('transfers, restores, removes and activates', async () => {
   expect(await memoir('cluster b/store remove c --yes')).toMatchObject(DONE);
   await untilStatus('b', 0);
 
-  for (const id of ['a', 'b']) {
-    await nodes[id]!.stop('SIGTERM');
-    await start(id, [2, 1]);
-  }
-  await untilStatus('b', 0, { release: 1 });
-  expect(await memoir('cluster b/store activate')).toMatchObject({ ...DONE, out: 'release 2 is active\n' });
+  const deploy = (id: string) => nodes[id]!.stop('SIGTERM').then(() => start(id, 2));
+  await deploy('a');
+  await untilStatus('a', 0, { leader: 'b', activation: { awaited: ['b'] } });
+  expect((await memoir('cluster a/store')).out).toContain('release 2 waits until b stops');
+  await deploy('b');
+  await until(async () => expect(await untilStatus('b', 0, { release: 2 })).not.toHaveProperty('activation'));
 });
 
 it('recovers a survivor at a new address, with its history', async () => {
   const { nodes, spare, start, memoir, untilStatus, first } = await found();
-  const { index } = await nodes['a']!.call('add', 'first', 60_000);
-  await Promise.all(Array.from({ length: 100 }, (_, i) => nodes['a']!.call('add', `job ${i}`, 60_000)));
-  await until(async () => expect((await nodes['a']!.call('raftStatus')).firstIndex).toBeGreaterThan(index));
+  const { offset } = await nodes['a']!.call('add', 'first', 60_000);
+  const { lastIndex } = await nodes['a']!.call('raftStatus');
+  for (let i = 0; i < 100; i++) await nodes['a']!.call('add', `job ${i}`, 60_000);
+  await until(async () => expect((await nodes['a']!.call('raftStatus')).firstIndex).toBeGreaterThan(lastIndex));
   await Promise.all(['b', 'c'].map((id) => nodes[id]!.stop('a crash')));
   await untilStatus('a', 1, { leader: null, hasCurrentMembers: false });
   expect(await memoir('cluster a/raft recover --yes')).toMatchObject(failure(5, 'stop it first'));
@@ -102,17 +103,17 @@ it('recovers a survivor at a new address, with its history', async () => {
   expect(await memoir('cluster a/raft recover')).toMatchObject(failure(2, 'add --yes'));
 
   const address = spare[0]!;
-  await start('d', [1], { address: spare[1]!, join: [address] });
+  await start('d', 1, { address: spare[1]!, join: [address] });
   await until(async () => expect((await memoir('cluster d/store')).out).toMatch(/^joining /m));
   const recovered = await memoir(`cluster a/raft recover --advertise ${address} --yes`);
   expect(recovered).toMatchObject({ ...DONE, out: expect.stringContaining('Removed: b, c') });
-  await start('a', [1], { address });
+  await start('a', 1, { address });
   const { raft } = await untilStatus('d', 0, { members: [{ id: 'a' }, { id: 'd', isVoter: true }] });
   expect(raft!.clusterId).not.toBe(first.raft!.clusterId);
   expect(recovered.out).toContain(raft!.clusterId);
   await nodes['d']!.call('add', 'last', 60_000);
   for (const id of ['a', 'd']) {
     expect((await nodes[id]!.call('rows')).jobs).toHaveLength(102);
-    expect(await nodes[id]!.call('jobsAt', index)).toEqual([{ id: 'first', runs: 1 }]);
+    expect(await nodes[id]!.call('jobsAt', offset)).toEqual([{ id: 'first', runs: 1 }]);
   }
 });

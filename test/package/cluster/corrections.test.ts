@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 
@@ -30,6 +31,7 @@ function modelAfter(count: number) {
 
 it('corrects what a wrong handler and a wrong pipeline have written, under load and with a killed leader', async () => {
   const root = testFolder();
+  const victim = join(root, 'victim');
   const ports = await freePorts(IDS.length);
   const bootstrap = Object.fromEntries(IDS.map((id, i) => [id, `127.0.0.1:${ports[i]}`]));
   const nodes = new Map<string, RemoteNode<ShopCalls>>();
@@ -41,11 +43,10 @@ it('corrects what a wrong handler and a wrong pipeline have written, under load 
   });
   async function start(id: string, release: 1 | 2): Promise<void> {
     await nodes.get(id)?.stop('SIGTERM');
-    const order: ShopOrder = { release, raft: { id, dir: join(root, id), address: bootstrap[id]!, bootstrap } };
+    const order: ShopOrder = { release, victim, raft: { id, dir: join(root, id), address: bootstrap[id]!, bootstrap } };
     const program = join(inject('installed'), 'shop-program.js');
     const node = new RemoteNode<ShopCalls>(program, order, (report) => reports.push(report));
     await node.opened.finally(() => nodes.set(id, node));
-    await node.call('leader');
   }
   /** Repeats a call on one node after the other, as a client would. */
   async function insist<A>(call: (node: RemoteNode<ShopCalls>) => Promise<A>, first = 0): Promise<A> {
@@ -68,9 +69,11 @@ it('corrects what a wrong handler and a wrong pipeline have written, under load 
   });
   await moreSales();
 
-  for (const id of IDS) await start(id, 2);
-  const killed = (await insist((node) => node.call('leader')))!;
-  await expect(nodes.get(killed)!.call('activateAndDie')).rejects.toMatchObject({ code: 'Ended' });
+  for (const id of IDS) {
+    await start(id, 2);
+    if (id !== IDS.at(-1)) await nodes.get(id)!.call('leader');
+  }
+  const killed = await until(() => readFileSync(victim, 'utf8'));
   await insist((node) => node.call('waitForRebuilds'));
   expect(await insist((node) => node.call('correct', firstBad.offset - 1))).toBeGreaterThan(40);
   await start(killed, 2);

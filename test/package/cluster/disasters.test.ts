@@ -49,7 +49,7 @@ it('erases a row, and deletes the history, from the folders of all nodes, and fr
   const node = cluster.node('b');
   const first = await node.call('add', 'first', 60_000);
   for (const note of [ADDRESS, 'a secret']) await node.call('run', 'note', note);
-  await Promise.all(Array.from({ length: 120 }, () => node.call('run', 'note', 'kept')));
+  for (let i = 0; i < 120; i++) await node.call('run', 'note', 'kept');
   for (const id of FOUNDERS)
     await until(() => expect(filesWith('a secret', join(cluster.folder, id, 'raft/snapshots'))).not.toEqual([]));
 
@@ -60,17 +60,17 @@ it('erases a row, and deletes the history, from the folders of all nodes, and fr
   expect(filesWith(ADDRESS, cluster.folder)).toEqual([]);
   expect(await cluster.hashes()).toHaveLength(1);
   for (const id of FOUNDERS)
-    expect(await cluster.node(id).call('jobsAt', first.index)).toEqual([{ id: 'first', runs: 1 }]);
+    expect(await cluster.node(id).call('jobsAt', first.offset)).toEqual([{ id: 'first', runs: 1 }]);
 
-  const { index } = await node.call('run', 'forget', 'a secret');
+  const { index, offset } = await node.call('run', 'forget', 'a secret');
   await node.call('deleteHistory', index);
   expect(filesWith('a secret', cluster.folder)).toEqual([]);
 
   await cluster.stop('c', 'a crash');
-  await Promise.all([cluster.start('c', [1]), cluster.start('d', [1])]);
+  await Promise.all([cluster.start('c', 1), cluster.start('d', 1)]);
   expect(await notesOf(cluster)).toEqual(['kept', 'kept', 'kept', 'kept']);
   expect(filesWith('a secret', join(cluster.folder, 'd'))).toEqual([]);
-  await expect(cluster.node('c').call('jobsAt', index - 1)).rejects.toMatchObject({ code: 'OffsetCompacted' });
+  await expect(cluster.node('c').call('jobsAt', offset - 1)).rejects.toMatchObject({ code: 'OffsetCompacted' });
   for (const report of cluster.reports) expect(report).toMatchObject({ id: 'd', reason: 'HistoryIncomplete' });
 });
 
@@ -89,11 +89,11 @@ it('restores a backup into a running cluster, whose clients and streams start ov
   await restore(cluster, backup);
   await until(() => expect(shown).toBe('saved'));
   await client.run('note', 'later');
-  await cluster.start('c', [1]);
+  await cluster.start('c', 1);
   expect(await notesOf(cluster)).toEqual(FOUNDERS.map(() => 'later,saved'));
   expect(await cluster.hashes()).toHaveLength(1);
   const text = await stream.text();
-  expect(text).toContain('"status":503'); // the node has replaced its machine, so the reader resumes
+  expect(text).toContain('LineageChanged');
   const lastId = [...text.matchAll(/^id: ?(.+)$/gm)].at(-1)![1];
   for (const id of FOUNDERS)
     await until(async () => expect(await (await changes(cluster, id, lastId)).text()).toContain('LineageChanged'));
@@ -106,7 +106,7 @@ it('restores a backup into a running cluster, whose clients and streams start ov
   await restore(fresh, backup);
   await fresh.node('a').call('run', 'note', 'anew');
   await Promise.all(FOUNDERS.map((id) => fresh.stop(id, 'a crash')));
-  await Promise.all(FOUNDERS.map((id) => fresh.start(id, [1])));
+  await Promise.all(FOUNDERS.map((id) => fresh.start(id, 1)));
   expect(await notesOf(fresh)).toEqual(FOUNDERS.map(() => 'anew,saved'));
   expect(await fresh.clusterIds()).toEqual(freshIds);
   expect(await fresh.hashes()).toHaveLength(1);

@@ -31,7 +31,7 @@ const NAMES = Object.keys(FAULTS) as Fault[];
 async function recover(cluster: Cluster, id: string): Promise<void> {
   cluster.network.heal();
   if (cluster.nodes.has(id)) cluster.node(id).signalWithRaftd('SIGCONT');
-  else await cluster.start(id, [1]);
+  else await cluster.start(id, 1);
 }
 
 /** Repeats a call that an election has interrupted, as an operator would. Any pause of the machine can cause one. */
@@ -107,7 +107,7 @@ it(
         await history.call('node.read', leader);
         await cluster.stop(leader, 'a crash');
         rmSync(join(cluster.folder, leader), { recursive: true });
-        await cluster.start(leader, [1]);
+        await cluster.start(leader, 1);
         await cluster.untilActive(1);
       },
     };

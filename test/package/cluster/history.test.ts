@@ -22,10 +22,8 @@ const TRANSIENT = ['LogRefused', 'OutcomeUnknown', 'StoreClosed'];
 const tables = { jobs: table(t.strict({ id: t.number }), { primaryKey: 'id' }) };
 const events = { Added: t.strict({ id: t.number }) };
 const command = commandOn(tables, events);
-const recurse = (): number => 1 + recurse();
 const commands = {
   add: command(t.number, (tx, id) => void tx.emit('Added', tx.jobs.put({ id }))),
-  recurse: command(t.null, recurse),
 };
 
 const until = <A>(check: () => A | Promise<A>) => vi.waitFor(check, { timeout: PATIENT.timeoutMs, interval: 25 });
@@ -37,14 +35,13 @@ async function found() {
   onTestFailed(() => console.error(errors, lines.slice(-50)));
   const published = new Set<number>();
   const storeOf = (id: Id) => join(folder, `${id}-store`);
-  const open = (id: Id, rejectEntries: string) =>
+  const open = (id: Id) =>
     openNode({
       tables,
       events,
       commands,
       subscriptions: ['broker'],
       environment: 'test',
-      rejectEntries,
       consensus: hashicorpRaft({
         ...optionsOf(id),
         bootstrap: founders,
@@ -55,8 +52,8 @@ async function found() {
       onError: (error) => void errors.push(error as MemoirError),
     });
   const nodes = new Map<Id, Awaited<ReturnType<typeof open>>>();
-  const start = async (id: Id, rejectEntries = '') => {
-    const node = await open(id, rejectEntries);
+  const start = async (id: Id) => {
+    const node = await open(id);
     const publishing = node.store.changes({ name: 'broker', from: 'now', events: ['Added'] }).pipe(
       concatMap(async (message) => {
         await sleep(5);
@@ -110,11 +107,11 @@ it('keeps the history and delivers every event while each node is rebooted, and 
   const writing = write();
   for (const isReplaced of [false, true])
     for (const id of IDS) {
-      const { appliedIndex } = nodes.get(id)!;
+      const { lastIndex } = await nodes.get(id)!.consensus.status();
       await stop(id, { kills: true });
       if (isReplaced) erase(id);
       for (const { consensus } of nodes.values())
-        await until(async () => expect((await consensus.status()).firstIndex).toBeGreaterThan(appliedIndex + 10));
+        await until(async () => expect((await consensus.status()).firstIndex).toBeGreaterThan(lastIndex + 10));
       await start(id);
       await untilWhole();
     }
@@ -129,29 +126,4 @@ it('keeps the history and delivers every event while each node is rebooted, and 
   }
   // A node halts when its raftd is killed, and can be stale on a busy machine.
   expect(errors.filter(({ reason }) => reason !== 'NodeHalted' && reason !== 'NodeStale')).toEqual([]);
-});
-
-it('rejects an entry that halts all nodes, and then needs the setting no more', async () => {
-  const { nodes, published, start, stop, erase, untilWhole } = await found();
-  const restartAll = async (setting?: string): Promise<void> => {
-    await Promise.all(IDS.map((id) => stop(id)));
-    await Promise.all(IDS.map((id) => start(id, setting)));
-    await untilWhole();
-  };
-  await nodes.get('a')!.run('add', 1, PATIENT);
-  await expect(nodes.get('b')!.run('recurse', null, PATIENT)).rejects.toMatchObject({ code: 'OutcomeUnknown' });
-  for (const node of nodes.values()) await until(() => expect(node.status().state).toBe('halted'));
-  const [, setting, index] = /MEMOIR_REJECT_ENTRIES=((\d+):\d+)/.exec(nodes.get('a')!.status().halted!)!;
-  await restartAll(setting);
-  await nodes.get('c')!.run('add', 2, PATIENT);
-  for (const { consensus } of nodes.values())
-    await until(async () => expect((await consensus.status()).firstIndex).toBeGreaterThan(Number(index)));
-  await restartAll();
-  await stop('c');
-  erase('c');
-  await start('c');
-  await untilWhole();
-  for (const node of nodes.values())
-    expect([await node.read((db) => db.jobs.size, PATIENT), node.store.retainedFrom]).toEqual([2, 1]);
-  await until(() => expect(published).toEqual(new Set([1, 2])));
 });

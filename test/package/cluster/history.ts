@@ -37,7 +37,7 @@ export class History {
   readonly #cluster: Cluster;
   /** The newest answer of any node to a watch. */
   #seen: Seen | undefined;
-  /** Counts the starts and ends of restores, so it is odd during one. A restore can reuse indexes. */
+  /** Counts the starts and ends of restores, so it is odd during one. A restore can lower a counter. */
   #restoreSteps = 0;
   readonly #running: Promise<unknown>;
   #isStopped = false;

@@ -4,45 +4,44 @@ import { expect, it } from 'vitest';
 
 import { Cluster, timed, until } from './cluster.js';
 import type { Ending } from './node-process.js';
-import type { Order } from './program.js';
 import { Writers } from './writers.js';
 
 /** Stops a node, and starts it again once another one has taken a command. */
-async function restart(cluster: Cluster, id: string, ending: Ending, releases: Order['releases']): Promise<void> {
+async function restart(cluster: Cluster, id: string, ending: Ending, release: number): Promise<void> {
   const role = (await cluster.leader()) === id ? 'the leader' : 'a follower';
   await timed(`from ${ending} of ${role} to the next command`, async () => {
     expect(await cluster.stop(id, ending)).toBe(ending === 'SIGTERM' ? 0 : null);
     await [...cluster.nodes.values()][0]!.call('run', 'forget', 'nothing');
   });
-  await cluster.start(id, releases);
+  await cluster.start(id, release);
 }
 
-/** Resolves with an index from before the activation. */
-async function rollOut(cluster: Cluster, writers: Writers, release: number): Promise<number> {
+async function rollOut(cluster: Cluster, writers: Writers, release: number): Promise<void> {
   const leader = await cluster.leader();
   const [follower, last] = [...cluster.nodes.keys()].filter((id) => id !== leader) as [string, string];
   const logged = cluster.outputs;
-  const deploy = (id: string) => restart(cluster, id, 'SIGTERM', [release, release - 1]);
+  const deploy = (id: string) => restart(cluster, id, 'SIGTERM', release);
   for (const id of [leader, follower]) await writers.during(() => deploy(id));
-  const status = await cluster.node(leader).call('status');
-  expect(status.release).toBe(release - 1);
+  await until(async () => {
+    for (const status of await cluster.all('status'))
+      expect(status).toMatchObject({ leader: last, activation: { release, state: 'waiting', awaited: [last] } });
+  });
   await writers.during(async () => {
     await deploy(last);
     await timed(`from the last start to release ${release}`, () => cluster.untilActive(release));
   });
   const lines = cluster.outputs.flatMap((output, i) => output.slice(logged[i]?.length).split('\n'));
   expect(lines.filter((line) => line.includes('[ERROR]'))).toEqual([]);
-  return status.appliedIndex;
 }
 
-/** Replaces `c` by `d`, whose program lacks the first release. */
+/** Replaces `c` by `d`, which has never run the first release. */
 async function replace(cluster: Cluster): Promise<void> {
   await cluster.stop('c', 'a crash');
   await until(async () => {
     const { members } = await cluster.node('a').call('raftStatus');
     if (members.some(({ id }) => id === 'c')) await cluster.node('a').call('remove', 'c');
   });
-  await cluster.start('d', [2]);
+  await cluster.start('d', 2);
   await cluster.untilActive(2);
 }
 
@@ -51,14 +50,11 @@ it('loses nothing while leaders die, a node is replaced, and two releases are ro
   const first = await cluster.node('b').call('add', 'first', 60_000);
   const writers = new Writers(cluster);
   const killLeader = (ending: Ending, release: number) =>
-    writers.during(async () => restart(cluster, await cluster.leader(), ending, [release]));
+    writers.during(async () => restart(cluster, await cluster.leader(), ending, release));
 
   await killLeader('a crash', 1);
   await killLeader('SIGKILL', 1);
-  const index = await rollOut(cluster, writers, 2);
-  await until(async () => {
-    for (const { firstIndex } of await cluster.all('raftStatus')) expect(firstIndex).toBeGreaterThan(index);
-  });
+  await rollOut(cluster, writers, 2);
   await writers.during(() => replace(cluster));
   await killLeader('a crash', 2);
   await rollOut(cluster, writers, 3);
@@ -74,6 +70,6 @@ it('loses nothing while leaders die, a node is replaced, and two releases are ro
   expect(await cluster.hashes()).toHaveLength(1);
 
   for (const id of ['a', 'b', 'd'])
-    expect(await cluster.node(id).call('jobsAt', first.index)).toEqual([{ id: 'first', runs: 1, weight: 1 }]);
+    expect(await cluster.node(id).call('jobsAt', first.offset)).toEqual([{ id: 'first', runs: 1, weight: 1 }]);
   expect(cluster.reports).toEqual([]);
 });

@@ -11,18 +11,21 @@ const job = { id: t.string, runs: t.number };
 const notes = table(t.strict(job), { primaryKey: 'id' });
 const onNotes = commandOn({ notes }, events);
 
-/** A process that changes this diverges from the others. */
-export const settings = { step: 1 };
-
+const recurse = (): number => 1 + recurse();
 const forAll = { allow: true } as const;
 
 /** The same in all releases. */
 export const noteCommands = {
-  note: onNotes(
+  note: onNotes(t.string, (tx, id) => tx.notes.put({ id, runs: (tx.notes.get(id)?.runs ?? 0) + 1 }).runs, forAll),
+  stamp: onNotes(
     t.string,
-    (tx, id) => tx.notes.put({ id, runs: (tx.notes.get(id)?.runs ?? 0) + settings.step }).runs,
+    (tx, prefix) => {
+      console.error(`${new Date().toISOString()} stamps ${prefix}`);
+      return tx.notes.insert({ id: `${prefix} ${process.pid} ${Math.random()}`, runs: 1 }).id;
+    },
     forAll,
   ),
+  recurse: onNotes(t.string, recurse, forAll),
   forget: onNotes(t.string, (tx, id) => void tx.notes.delete(id), forAll),
   reject: onNotes(
     t.string,

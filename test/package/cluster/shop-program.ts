@@ -1,4 +1,5 @@
 // A node of a shop. Its first release charges a fee of 50 instead of 5, and gives ten times too many points.
+import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { table } from 'memoir';
@@ -16,14 +17,22 @@ import { answerCalls, reporter } from './answer-calls.js';
 export interface ShopOrder {
   readonly release: 1 | 2;
   readonly raft: RaftOptions;
+  /** The first node that rebuilds the points writes its id to this file, and dies. */
+  readonly victim: string;
 }
 
-const { release, raft } = JSON.parse(process.argv[2]!) as ShopOrder;
+const { release, raft, victim } = JSON.parse(process.argv[2]!) as ShopOrder;
 const Sale = z.object({ id: z.int(), customer: z.int(), amount: z.int() });
 const balances = () => table(Sale.omit({ id: true }), { primaryKey: 'customer' });
 const tables = { orders: table(Sale, { primaryKey: 'id' }), debts: balances(), ...sessionTables() };
 const events = { Sold: Sale };
-let diesInRebuild = false;
+
+function dieOnce(): void {
+  if (existsSync(victim)) return;
+  writeFileSync(victim, raft.id);
+  // The process leads a group, with its raftd.
+  process.kill(-process.pid, 'SIGKILL');
+}
 
 function releaseOf(number: number) {
   const [fee, rate] = number === 1 ? [50, 10] : [5, 1];
@@ -43,8 +52,7 @@ function releaseOf(number: number) {
           saved.points,
           ({ data }) => data.customer,
           (row, { data: { id, customer, amount } }) => {
-            // The process leads a group, with its raftd.
-            if (diesInRebuild && number === 2 && id === 20) process.kill(-process.pid, 'SIGKILL');
+            if (number === 2 && id === 20) dieOnce();
             return { customer, amount: (row?.amount ?? 0) + rate * amount };
           },
         ),
@@ -56,8 +64,8 @@ function releaseOf(number: number) {
 const newest = releaseOf(release);
 const node = await openNode({
   ...newest,
-  ...(release === 2 && { previous: releaseOf(1), rebuild: 'online' }),
-  activation: 'manual',
+  rebuild: 'online',
+  stateHash: true,
   consensus: hashicorpRaft({ ...raft, dir: join(raft.dir, 'raft') }),
   log: fileLog({ dir: join(raft.dir, 'store') }),
   onError: reporter(raft.id),
@@ -67,11 +75,6 @@ const PATIENT = { timeoutMs: 60_000 };
 const calls = {
   leader: () => node.read(() => node.status().leader, PATIENT),
   order: (sale: z.infer<typeof Sale>) => node.run('order', sale, { id: `sale ${sale.id}`, ...PATIENT }),
-  async activateAndDie() {
-    diesInRebuild = true;
-    await node.activate(PATIENT);
-    await node.waitForRebuilds();
-  },
   waitForRebuilds: () => node.waitForRebuilds(),
   async correct(lastGood: number) {
     using fork = await node.store.fork({ at: lastGood });

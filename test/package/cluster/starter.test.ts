@@ -8,9 +8,10 @@ import { beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 
 import { folderIn, suiteFolder } from '../../support/folders/temporary-folders.js';
 import { createContainers, PATIENTLY, type Container } from './starter/container.js';
+import { addUpgradeAndEffect } from './starter/changes.js';
 import { buildImage, rebuildImage, unreadableFiles, type Image } from './starter/image.js';
-import { Load, sorted, tasksOf, type Task } from './starter/load.js';
-import { ADD, expectLocalNodes, TASKS } from './starter/local-nodes.js';
+import { Load, sorted, tasksOf } from './starter/load.js';
+import { ADD, expectLocalNodes } from './starter/local-nodes.js';
 import { composeSpecs, kubernetesResources, podSpecs, secretsOf } from './starter/manifests.js';
 import { createProject, edit, prepareDeploy, shell } from './starter/project.js';
 
@@ -19,13 +20,6 @@ const project = join(scratch, 'app');
 const file = (path: string) => join(project, 'server', path);
 const run = (command: string) => shell(command, project);
 const certificate = () => new X509Certificate(readFileSync(file('tls/node/tls.crt')));
-
-const WITHOUT_SKIP_BACKFILL = `
-  import { projection } from 'memoir';
-  export const events = { Added: Task };
-  const seen = table(Task, { primaryKey: 'id' });
-  export const projections = [projection({ name: 'seen', version: 1, events, tables: { seen }, on: { Added() {} } })];
-`;
 
 beforeAll(async () => {
   vi.stubEnv('NODE_COMPILE_CACHE', process.env['NODE_COMPILE_CACHE'] ?? join(scratch, 'compiled'));
@@ -102,15 +96,7 @@ it('goes through a handler fix, a new field and a rollback under load, with no f
   const image = await buildImage(project, 'server');
   for (const name of ['.env', 'tls', 'data']) expect(readdirSync(join(image.cwd, 'server'))).not.toContain(name);
 
-  const removeProjection = edit(
-    file('definitions/schema.ts'),
-    'export const tables',
-    `${WITHOUT_SKIP_BACKFILL}export const tables`,
-  );
-  await expect(run('npm run freeze && npm test')).rejects.toThrow('skipBackfill');
-  removeProjection();
-  edit(file('definitions/commands.ts'), 'title, done', 'title: title.trim(), done');
-  await run('npm run freeze -- --after 1 && npm test');
+  await run('npm test');
 
   const nodes = await found(image);
   const load = new Load(nodes);
@@ -118,7 +104,8 @@ it('goes through a handler fix, a new field and a rollback under load, with no f
   await run('npm run certificates');
   expect(certificate().subjectAltName).toContain('IP Address:127.0.0.1, DNS:db.example');
   await expectStatus(nodes, { certificateExpiresAt: Date.parse(certificate().validTo) });
-  await rollOut(nodes, image, 3);
+  edit(file('definitions/commands.ts'), 'title, done', 'title: title.trim(), done');
+  await rollOut(nodes, image);
   expect(await load.laterTask()).toMatchObject({ title: 'Ship' });
 
   const restoreSchema = edit(file('definitions/schema.ts'), 'done:', 'tag: z.string(), done:');
@@ -126,17 +113,15 @@ it('goes through a handler fix, a new field and a rollback under load, with no f
   const restoreCommands = edit(file('definitions/commands.ts'), 'max(200)', 'max(200), tag: z.string().optional()');
   edit(file('definitions/commands.ts'), '{ title }', "{ title, tag = 'new' }");
   edit(file('definitions/commands.ts'), 'done: false', 'tag, done: false');
-  await run('npm run freeze');
-  await rollOut(nodes, image, 4);
+  await rollOut(nodes, image);
   expect(await load.laterTask()).toMatchObject({ tag: 'new' });
   await expect.poll(() => tasksOf(nodes[0]!), PATIENTLY).toContainEqual({ ...load.added[0], tag: 'none' });
 
   restoreSchema();
   restoreCommands();
   edit(file('definitions/schema.ts'), 'export const', "export const drop = ['tasks.tag'];\nexport const");
-  await run('npm run freeze');
   nodes[1]!.volume = folderIn(scratch); // this node also loses its disk in the middle of the rollout
-  await rollOut(nodes, image, 5);
+  await rollOut(nodes, image);
   expect(await load.laterTask()).not.toHaveProperty('tag');
 
   await load.stop();
@@ -144,31 +129,38 @@ it('goes through a handler fix, a new field and a rollback under load, with no f
   for (const node of nodes) {
     await expect.poll(() => tasksOf(node), PATIENTLY).toEqual(acknowledged);
     expect(await (await node.admin('/metrics')).text()).toContain('memoir_transactions_total{store="tasks"}');
-    expect(node.stderr).not.toMatch(/NodeHalted|NodeDiverged/);
+    expect(node.stderr).not.toContain('NodeHalted');
   }
   expect(await run(`node_modules/.bin/memoir cluster ${nodes[1]!.volume}/state status`)).toContain('tasks-2');
   await Promise.all(nodes.map((node) => node.stop()));
   expectPrivate(nodes[1]!.volume);
 });
 
-it('rolls out the fix of a handler while a dispute has stopped all nodes, and serves after the repair', async () => {
+it('stops a rollout that does not fit the data, and finishes one with a data upgrade and an effect', async () => {
   const image = await buildImage(project, 'server');
-  const fix = edit(file('definitions/commands.ts'), "idFor('task')", 'crypto.randomUUID()');
-  await run('npm run freeze');
-  const nodes = await found(rebuildImage(image, project, 'server'));
-  const { release } = await nodes[0]!.status();
-  const first = await nodes[0]!.post('/commands', ADD);
-  await expectStatus(nodes, { agreement: 'disputed' });
-  for (const node of nodes) expect(await node.post('/query', TASKS)).toMatchObject({ status: 503 });
+  const nodes = await found(image);
+  const load = new Load(nodes);
+  const first = await load.laterTask();
+
+  const fix = edit(file('definitions/schema.ts'), "byOwner: ['owner']", "byOwner: { on: ['owner'], unique: true }");
+  await nodes[2]!.stop();
+  nodes[2]!.start(rebuildImage(image, project, 'server'), (await podSpecs(project))[2]!);
+  await expectStatus([nodes[2]!], { state: 'stale', problem: expect.stringContaining('do not fit') });
+  expect(await nodes[2]!.isReady()).toBe(false);
+  await load.laterTask();
 
   fix();
-  await run('npm run freeze');
-  await rollOut(nodes, image, release + 1);
-  await run(`node_modules/.bin/memoir cluster ${nodes[0]!.volume}/state repair tasks-0 --yes`);
-  await expectStatus(nodes, { state: 'running', agreement: 'agrees' });
-  const { body } = await nodes[1]!.post('/commands', { ...ADD, id: '2' });
-  const acknowledged = sorted([first.body['value'], body['value']] as Task[]);
-  for (const node of nodes) await expect.poll(() => tasksOf(node), PATIENTLY).toEqual(acknowledged);
+  addUpgradeAndEffect(join(project, 'server'), '.ts');
+  await run('npm run typecheck');
+  await rollOut(nodes, image);
+  const last = await load.laterTask();
+  await load.stop();
+  for (const node of nodes) {
+    await expect.poll(() => tasksOf(node), PATIENTLY).toContainEqual({ ...last, done: true });
+    const tasks = await tasksOf(node);
+    expect(tasks).toContainEqual({ ...first, title: first.title.toUpperCase() });
+    expect(tasks.map(({ id }) => id)).toEqual(sorted(load.added).map(({ id }) => id));
+  }
   await Promise.all(nodes.map((node) => node.stop()));
 });
 
@@ -186,7 +178,7 @@ async function found(image: Image): Promise<Container[]> {
 }
 
 /** Updates the pods as a StatefulSet does: from the last to the first, each as soon as the one before is ready. */
-async function rollOut(nodes: readonly Container[], base: Image, release: number): Promise<void> {
+async function rollOut(nodes: readonly Container[], base: Image): Promise<void> {
   const image = rebuildImage(base, project, 'server');
   const specs = await podSpecs(project);
   for (const [ordinal, node] of [...nodes.entries()].toReversed()) {
@@ -196,7 +188,7 @@ async function rollOut(nodes: readonly Container[], base: Image, release: number
     await node.whenReady();
     expect((await node.status()).appliedIndex).toBeGreaterThanOrEqual(appliedIndex);
   }
-  await expectStatus(nodes, { release });
+  for (const node of nodes) await expect.poll(() => node.status(), PATIENTLY).not.toHaveProperty('activation');
 }
 
 async function expectStatus(nodes: readonly Container[], wanted: object): Promise<void> {

@@ -4,7 +4,7 @@ import { expect, onTestFinished } from 'vitest';
 
 import { ENTRIES_KEPT, until, type Cluster } from './cluster.js';
 
-/** A command takes up to five entries, with its timer, its effect and the digests. */
+/** A command takes up to five entries, with its timer and its effect. */
 const COMMANDS_PER_STEP = ENTRIES_KEPT / 5;
 const PAUSE_MS = 50;
 

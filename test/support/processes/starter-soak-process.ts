@@ -8,10 +8,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import * as single from '../../../cli/starter/app.js';
 import * as cluster from '../../../cli/starter/cluster/app.js';
-import { access } from '../../../cli/starter/cluster/definitions/access.js';
-import { commands } from '../../../cli/starter/cluster/definitions/commands.js';
-import { createEffects } from '../../../cli/starter/cluster/definitions/effects.js';
-import * as schema from '../../../cli/starter/cluster/definitions/schema.js';
 import { developmentConfig } from '../../../cli/starter/config.js';
 import { hashicorpRaft } from '../../../src/entries/raft.js';
 import { platform } from '../../../src/platform/platform.js';
@@ -56,11 +52,6 @@ async function open() {
     const { store, handler } = await single.openApp(config);
     return { store, handler, close: () => store.close() };
   }
-  const release = {
-    definitions: { ...schema, commands, release: 1, checksum: undefined },
-    createEffects,
-    served: { commands, access },
-  };
   const raft = hashicorpRaft({
     id: 'a',
     dir: join(dir, 'raft'),
@@ -68,7 +59,7 @@ async function open() {
     address,
     bootstrap: { a: address },
   });
-  const { node, handler } = await cluster.openApp(config, [release], raft);
+  const { node, handler } = await cluster.openApp(config, raft);
   await node.waitForRelease();
   return { store: node.store, handler, close: () => node.close() };
 }

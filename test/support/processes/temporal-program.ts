@@ -53,15 +53,15 @@ async function runAndMigrate(): Promise<unknown[]> {
   const next = { rows: table(Row.extend({ isMigrated: z.boolean() }), { primaryKey: 'id' }) };
   const clear = commandOn(next)(z.string(), (tx, id) => void tx.rows.delete(id));
   const migrate = { rows: { 2: (row: z.infer<typeof Row>) => ({ ...row, isMigrated: isLate() }) } };
-  const release = { release: 2, tables: next, commands: { clear }, migrate, previous, activation: 'manual' } as const;
+  const release = { release: 2, tables: next, commands: { clear }, migrate } as const;
   const cluster = localCluster();
   const other = await openNode({ ...shared, ...previous, consensus: cluster.member('a') });
   await using node = await openNode({ ...shared, ...release, consensus: cluster.member('b') });
   const { value } = await other.run('put', 'a');
-  await node.previous!.read(() => undefined);
+  await node.read(() => undefined);
   await other.close();
   cluster.remove('a');
-  await node.activate();
+  await node.waitForRelease();
   return [value, await node.read((db) => db.rows.get('a')?.isMigrated)];
 }
 

@@ -1,11 +1,7 @@
-import { onTestFinished } from 'vitest';
-
-import type { Commands } from '../../../src/entries/commands.js';
-import { openNode } from '../../../src/entries/fsm.js';
 import type { Tables } from '../../../src/entries/index.js';
 import { serve, sessionTables, type StoreHandler } from '../../../src/entries/server.js';
-import { localCluster } from '../../../src/entries/testing.js';
-import { NODE, type NodeInternals } from '../../../src/fsm/host/node-internals.js';
+import { NODE, type NodeInternals } from '../../../src/fsm/node/node-internals.js';
+import { testCluster, type TestNode } from '../state-machines/nodes.js';
 import { authenticate, poster } from './served-bank.js';
 
 export interface Definitions {
@@ -14,30 +10,33 @@ export interface Definitions {
   readonly drop?: readonly string[];
 }
 
-function releaseOf(release: number, { tables, commands, drop }: Definitions) {
-  return {
-    release,
-    tables: { ...tables, ...sessionTables() },
-    commands: commands as Commands<Tables>,
-    ...(drop && { drop }),
-  };
+export function withSessions(definitions: Definitions) {
+  return { ...definitions, tables: { ...definitions.tables, ...sessionTables() } };
 }
 
-/** The only node of a cluster in which the first release is active. It has the second, if there is one. */
-export async function upgradedNode(first: Definitions, second?: Definitions) {
-  const consensus = localCluster().member('a');
-  const previous = releaseOf(1, first);
-  const old = await openNode({ ...previous, consensus });
-  await old.activate();
-  if (second !== undefined) await old.close();
-  const node =
-    second === undefined ? old : await openNode({ ...releaseOf(2, second), previous, consensus, activation: 'manual' });
-  onTestFinished(() => node.close());
-  await node.read(() => undefined);
+/** The only node of a cluster. */
+export async function singleNode(definitions: Definitions): Promise<TestNode> {
+  const node = await testCluster().open('n1', withSessions(definitions));
+  await node.waitForRelease();
   return node;
 }
 
-export function servedNode(node: Awaited<ReturnType<typeof upgradedNode>>, options: object) {
+/** A follower with the second release, whose leader `old` has the first. */
+export async function upgradedNode(first: Definitions, second: Definitions) {
+  const { open } = testCluster();
+  const old = await open('n1', withSessions(first));
+  await old.waitForRelease();
+  const node = await open('n2', withSessions(second));
+  await node.read(() => undefined);
+  async function finishDeploy(): Promise<void> {
+    await old.close();
+    await open('n1', withSessions(second));
+    await node.waitForRelease();
+  }
+  return { old, node, finishDeploy };
+}
+
+export function servedNode(node: TestNode, options: object) {
   const errors: unknown[] = [];
   const handler = serve(node, { authenticate, onError: (error) => errors.push(error), ...options });
   const internals = Reflect.get(node, NODE) as NodeInternals;

@@ -1,9 +1,10 @@
-// A release with everything that a write set can touch: rows that expire, streams, timers, effects and folds.
+// A release with rows that expire, streams and folds.
 import { z } from 'zod';
 
 import { commandOn } from '../../../src/entries/commands.js';
 import type { ClusterNode } from '../../../src/entries/fsm.js';
 import { projection, table } from '../../../src/entries/index.js';
+import { released } from './deploys.js';
 import { testCluster } from './nodes.js';
 
 const Amount = z.object({ id: z.string(), cents: z.number() });
@@ -81,8 +82,7 @@ export const ada = (cents: number) => ({ id: 'ada', cents });
 export async function ledgerCluster(first: object = {}) {
   const test = testCluster({ hasFolders: true });
   const nodes = new Map<string, LedgerNode>();
-  let active = { ...ledger, release: 1, ...first };
-  let options: object = active;
+  let options: object = { ...ledger, ...first };
   const all = () => [...nodes.values()];
   const leader = () => all().find((node) => node.status().leader === node.consensus.id)!;
   async function stop(id: string): Promise<void> {
@@ -103,14 +103,11 @@ export async function ledgerCluster(first: object = {}) {
     stop,
     restart,
     follower: () => all().find((node) => node !== leader())!,
-    /** Restarts all nodes with the next release, and activates it. */
+    /** Restarts the nodes one by one with the next release. */
     async deploy(changes: object): Promise<void> {
-      const next = { ...ledger, release: active.release + 1, ...changes };
-      options = { ...next, previous: active, activation: 'manual' };
-      for (const id of Array.from(nodes.keys())) await (await restart(id)).read(() => undefined);
-      await leader().activate();
-      await Promise.all(all().map((node) => node.waitForRelease()));
-      active = next;
+      options = { ...ledger, ...changes };
+      for (const id of Array.from(nodes.keys())) await restart(id);
+      await Promise.all(all().map(released));
     },
     /** The number of different states among the nodes. */
     async states(): Promise<number> {

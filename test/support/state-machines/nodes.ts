@@ -4,16 +4,10 @@ import { onTestFinished } from 'vitest';
 import { z } from 'zod';
 
 import { commandOn, Rejection, type Command } from '../../../src/entries/commands.js';
-import {
-  openNode,
-  type ClusterNode,
-  type ConsensusListener,
-  type ConsensusPlan,
-  type ReleaseMethods,
-} from '../../../src/entries/fsm.js';
+import { openNode, type ClusterNode, type ConsensusPlan } from '../../../src/entries/fsm.js';
 import { table, type MemoirError } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/storage/file/file-log.js';
-import { REAL_RUNTIME, RUNTIME, type Runtime } from '../../../src/fsm/host/runtime.js';
+import { REAL_RUNTIME, RUNTIME, type Runtime } from '../../../src/fsm/node/runtime.js';
 import { localCluster } from '../../../src/tools/testing/local-cluster.js';
 import { testFolder } from '../folders/temporary-folders.js';
 
@@ -57,9 +51,7 @@ export const v2 = {
 type Loose = Readonly<Record<string, Command<typeof tables2, unknown, unknown>>>;
 
 /** Tests give their nodes many kinds of definitions, which these types cover. */
-export type TestNode = Omit<ClusterNode<typeof tables2, Loose>, 'previous'> & {
-  readonly previous: ReleaseMethods<typeof tables2, Loose> | undefined;
-};
+export type TestNode = ClusterNode<typeof tables2, Loose>;
 
 /** A cluster in this process, whose nodes do their background work ten times as often. All ends with the test. */
 export function testCluster({ hasFolders = false } = {}) {
@@ -80,6 +72,7 @@ export function testCluster({ hasFolders = false } = {}) {
     };
     const node = (await openNode({
       consensus,
+      stateHash: true,
       onError: (error: unknown) => void errors.push(Object.assign(error as MemoirError, { node: id })),
       ...(hasFolders && { log: fileLog({ dir: join(root, id) }) }),
       ...(options as typeof v1),
@@ -92,27 +85,6 @@ export function testCluster({ hasFolders = false } = {}) {
   const openThree = async (options: object = v1) =>
     [await open('n1', options), await open('n2', options), await open('n3', options)] as const;
   return { cluster, root, errors, skews, open, openThree };
-}
-
-/** A node that gets only the entries that the test gives to its `listener`. */
-export async function follower(options: object) {
-  const { open, errors, skews } = testCluster();
-  // It starts before the entries, as a founder. A later node would ask the leader for their results.
-  skews.set('a', -Date.now());
-  const cluster = localCluster();
-  let listener!: ConsensusListener;
-  const ignore = () => Promise.resolve();
-  const start = (given: ConsensusListener) => {
-    listener = given;
-    return cluster.member('a').start({ ...given, apply: ignore, restore: ignore, onLeader: () => {} });
-  };
-  return { node: await open('a', options, { start }), listener, errors };
-}
-
-/** The options with which a cluster leaves a release of memoir 0.12 or earlier. */
-export function upgradeOf(previous: object, definitions: object = previous) {
-  const { release = 1 } = previous as { readonly release?: number };
-  return { ...definitions, release: release + 1, previous };
 }
 
 /** The entries of a golden file. */

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { onTestFinished, vi } from 'vitest';
 
 import { hashicorpRaft, type RaftConsensus, type RaftOptions } from '../../../src/entries/raft.js';
-import type { ConsensusListener } from '../../../src/fsm/host/consensus.js';
+import type { ConsensusListener } from '../../../src/fsm/node/consensus.js';
 import type { Entry, FsmSnapshot } from '../../../src/fsm/types.js';
 import { freePorts } from '../databases/database-cluster.js';
 import { testFolder } from '../folders/temporary-folders.js';

@@ -45,6 +45,8 @@ it('finds the page and the heading that each comment cites', () => {
 
 describe.each(documents.map((one) => [one.path, one.text] as const))('%s', (path, text) => {
   const prose = proseOf(text);
+  // The upgrade steps in the changelog name what was removed.
+  const current = path === 'CHANGELOG.md' ? prose.replaceAll(/^### Upgrade from [\s\S]*?(?=^## )/gm, '') : prose;
 
   it('has no broken links', () => {
     const broken = [...prose.matchAll(/\]\(([^)\s]+)\)/g)].flatMap(([, target]) => {
@@ -59,15 +61,13 @@ describe.each(documents.map((one) => [one.path, one.text] as const))('%s', (path
   });
 
   it('names only existing files', () => {
-    const named = [...prose.matchAll(/`((?:src|test|docs|examples|scripts|bench)\/[\w./-]*)`/g)].map(
+    const named = [...current.matchAll(/`((?:src|test|docs|examples|scripts|bench)\/[\w./-]*)`/g)].map(
       ([, name]) => name!,
     );
     expect(named.filter((name) => !existsSync(join(root, name)))).toEqual([]);
   });
 
   it('names only existing classes, types and error codes', () => {
-    // The upgrade steps in the changelog name what was removed.
-    const current = path === 'CHANGELOG.md' ? prose.replaceAll(/^### Upgrade from [\s\S]*?(?=^## )/gm, '') : prose;
     const named = [...current.matchAll(/`([A-Z][a-z]+(?:[A-Z][a-z]+)+)`/g)].map(([, name]) => name!);
     expect(named.filter((name) => !new RegExp(`\\b${name}\\b`).test(code))).toEqual([]);
   });

@@ -13,7 +13,7 @@ describe('a repeated command', () => {
   it('says so on the leader and on a follower, with the first value or rejection', async () => {
     const nodes = await testCluster().openThree(program);
     const first = await nodes[2].run('add', job, { id: 'add' });
-    expect(Object.keys(first)).toEqual(['value', 'index', 'offset']);
+    expect(Object.keys(first).toSorted()).toEqual(['index', 'offset', 'value']);
     expect(await failureOf(nodes[2].run('remove', 'b', { id: 'remove' }))).not.toHaveProperty('repeated');
     for (const node of nodes) {
       const again = await node.run('add', job, { id: 'add' });

@@ -59,7 +59,7 @@ function served(node: TestNode, options: object = {}) {
 }
 
 async function recordsOf({ store }: TestNode) {
-  const batches = await Array.fromAsync({ length: store.head - 1 }, (_, i) => store.batch(i + 2));
+  const batches = await Array.fromAsync({ length: store.head }, (_, i) => store.batch(i + 1));
   return batches.flatMap((batch) => recordedCommand(batch) ?? []);
 }
 
@@ -104,12 +104,12 @@ describe('a release with record', () => {
     ]);
   });
 
-  it('refuses a field named like a secret in the newest release, but not in the previous one', async () => {
+  it('refuses a field named like a secret', async () => {
     const login = command(z.object({ name: z.string(), password: z.string() }), () => undefined);
     const careless = { ...recording, commands: { ...commands, login } };
     await expect(testCluster().open('n1', careless)).rejects.toMatchObject({ path: 'commands.login' });
     await testCluster().open('n1', { ...careless, record: false });
-    const node = await testCluster().open('n1', { ...recording, release: 2, previous: careless });
+    const node = await testCluster().open('n1', recording);
     served(node);
     await node.run('login', { name: 'ada', password: 'hunter2' });
     expect((await recordsOf(node)).map(({ input }) => input)).toEqual([{ name: 'ada' }]);
@@ -139,17 +139,6 @@ describe('a release with record', () => {
     expect(JSON.stringify(records)).not.toContain('ada@example.org');
   });
 
-  it('needs a new release to record differently', async () => {
-    const { open } = testCluster({ hasFolders: true });
-    const node = await open('n1', recording);
-    await node.waitForRelease();
-    await node.close();
-    await expect(open('n1', plain)).rejects.toThrow('the option record is missing');
-    await expect(open('n1', { ...plain, record: true })).rejects.toThrow('the option record has changed');
-    const login = { ...commands.login, options: { omit: true } };
-    await expect(open('n1', { ...recording, commands: { ...commands, login } })).rejects.toThrow('recording login');
-  });
-
   it('is refused with invalid options, and by createFsm', async () => {
     const opening = testCluster().open('n1', { ...plain, record: { user: 'role' } });
     await expect(opening).rejects.toMatchObject({ code: 'DefinitionInvalid', path: 'record.user' });
@@ -171,9 +160,9 @@ describe('a replay of a node', () => {
     await node.effects.idle();
     await expect.poll(() => node.read((db) => (db as unknown as { locks: Set<never> }).locks.size)).toBe(0);
     await placeOrders(node);
-    const report = await replayOf(node, 1);
+    const report = await replayOf(node, 0);
     expect(report).toMatchObject({ verdict: 'same', commands: { order: { replayed: 6 } }, merged: [], warnings: [] });
-    const fixed = await replayOf(node, 1, { ...commands, order: orderWith(10) });
+    const fixed = await replayOf(node, 0, { ...commands, order: orderWith(10) });
     expect(fixed).toMatchObject({ rows: [10, 20, 30].map((total) => ({ after: { total } })), warnings: [] });
   });
 
@@ -183,7 +172,7 @@ describe('a replay of a node', () => {
     const fixed = { ...commands, order: orderWith(10) };
     await placeOrders(node);
     await node.undo((await node.run('order', { sum: 4 })).offset);
-    using onto = await node.store.fork({ at: 1 });
+    using onto = await node.store.fork({ at: 0 });
     expect(await replay(node.store, { onto, commands: fixed as never })).toMatchObject({ merged: [], warnings: [] });
     await node.run('lock', null);
     await nodes[1].run('order', { sum: 5 });
@@ -192,7 +181,7 @@ describe('a replay of a node', () => {
       [10, 20, 30, 50].map((total) => ({ after: { total } })),
     );
     expect((await hashesOf(...nodes)).size).toBe(1);
-    expect(await replayOf(node, 1, fixed)).toMatchObject({ rows: [], merged: [] });
+    expect(await replayOf(node, 0, fixed)).toMatchObject({ rows: [], merged: [] });
   });
 
   it('lists the commands of the releases that did not record', async () => {
@@ -200,21 +189,21 @@ describe('a replay of a node', () => {
     const releases = [plain, { ...recording, release: 2 }, { ...plain, release: 3 }];
     const offsets: number[] = [];
     let node: TestNode | undefined;
-    for (const [i, release] of releases.entries()) {
+    for (const release of releases) {
       await node?.close();
-      node = await open('n1', { ...release, previous: releases[i - 1] });
+      node = await open('n1', release);
       await node.waitForRelease();
       offsets.push((await node.run('order', { sum: 1 })).offset);
     }
-    const { merged, counts } = await replayOf(node!, 1);
+    const { merged, counts } = await replayOf(node!, 0);
     expect(merged).toEqual([offsets[0], offsets[2]].map((offset) => ({ offset, name: 'order', reason: 'unrecorded' })));
     expect(counts).toMatchObject({ replayed: 1, differentBatches: 0 });
   });
 
-  it('names the option if no release has recorded', async () => {
+  it('has tested nothing if no release has recorded', async () => {
     const node = await testCluster().open('n1', plain);
     await node.run('order', { sum: 1 });
-    await expect(replayOf(node, 1)).rejects.toThrow('has the option record');
+    expect((await replayOf(node, 0)).verdict).toBe('untested');
   });
 });
 

@@ -3,7 +3,7 @@ import { z } from 'zod';
 
 import { createFsm } from '../../../src/entries/fsm.js';
 import { effects } from '../../../src/entries/index.js';
-import { testCluster, upgradeOf, v1 } from '../../support/state-machines/nodes.js';
+import { testCluster, v1 } from '../../support/state-machines/nodes.js';
 
 const OF_012 = {
   edition: 2027.1,
@@ -32,12 +32,10 @@ it.each(Object.entries(OF_012))('a machine and a node have no option %s', async 
   await expect(testCluster().open('n1', { ...v1, [path]: value })).rejects.toMatchObject(refusal);
 });
 
-it('only the previous release of a node may have them, or drop all', async () => {
+it('a machine and a node refuse to drop all', async () => {
   const { open } = testCluster();
   expect(() => createFsm({ ...v1, drop: 'all' as never })).toThrow("must not be 'all'");
   await expect(open('n1', { ...v1, drop: 'all' })).rejects.toMatchObject({ path: 'drop' });
-  const node = await open('n1', upgradeOf({ ...v1, ...OF_012, drop: 'all' }, v1));
-  expect((await node.run('add', { id: 'a', name: 'web' })).value).toBe('a');
 });
 
 it.each([

@@ -4,9 +4,10 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import { commandOn } from '../../../src/entries/commands.js';
 import { createFsm } from '../../../src/entries/fsm.js';
 import { projection, purely, table } from '../../../src/entries/index.js';
-import { buildFsm } from '../../../src/fsm/create-fsm.js';
+import { CURRENT_RULES } from '../../../src/core/outcome-rules.js';
 import { decodeCommand, encodeCommand } from '../../../src/fsm/command-encoding.js';
 import { errorOf } from '../../support/assertions/thrown-errors.js';
+import { buildFsm } from '../../support/state-machines/planned-machine.js';
 
 const OriginalDate = Date;
 const isGuarded = (): boolean => Date !== OriginalDate;
@@ -161,9 +162,10 @@ describe('a machine without a release', () => {
     },
   );
 
-  it('halts on a node, too, until a release is active', () => {
+  it('halts at the old entries of a node, too, until a release is active', () => {
     const applyOnNode = (isActive: boolean) => {
-      const { fsm, data } = impureIn('handler', random, {}, { isActive });
+      const release = isActive ? { number: 1, rules: CURRENT_RULES } : undefined;
+      const { fsm, data } = impureIn('handler', random, {}, { release });
       return fsm.apply({ index: 1, term: 1, data }).status;
     };
     expect(errorOf(() => applyOnNode(false))).toMatchObject({ code: 'ImpureFold' });

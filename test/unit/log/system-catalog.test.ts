@@ -38,7 +38,6 @@ import {
 import { recoverySequences } from '../../../src/log/system-catalog/recoveries.js';
 import { recordReplay } from '../../../src/log/system-catalog/replays.js';
 import { firstAfterRestore, recordFirstAfterRestore } from '../../../src/log/system-catalog/restores.js';
-import { storeHeadSequences } from '../../../src/log/system-catalog/store-head.js';
 import type {
   BatchSequences,
   CatalogWriter,
@@ -245,7 +244,6 @@ describe('a cluster', () => {
       'memoir.setting.deleted-offset': 4,
     });
     expectStored(state(recoverySequences('abc', 5)), { 'memoir.setting.recovered.abc': 5 });
-    expectStored(state(storeHeadSequences(6)), { 'memoir.setting.store-head': 6 });
   });
 
   it.each([

@@ -63,7 +63,7 @@ const RESTRICTED: Record<string, string[]> = {
   '@aws-sdk': ['storage/s3'],
   pg: ['storage/postgres', 'tenants/postgres'],
   react: ['web/react'],
-  'codecs/avro': ['storage/file', 'storage/postgres/maintenance', 'storage/s3', 'tenants'],
+  'codecs/avro': ['store/node/folder-codec', 'storage/file', 'storage/postgres/maintenance', 'storage/s3', 'tenants'],
   'storage/file': ['storage/postgres/maintenance', 'storage/s3', 'tenants', 'tools/control', 'tools/s3'],
   'storage/postgres': ['tenants/postgres'],
   'fsm/raft': [],

@@ -117,6 +117,7 @@ it('waits on a node until the cluster has recorded an environment', async () => 
     .poll(() => cluster.errors.map(String).join(), WAIT)
     .toContain('waits for the leader to record its `environment`');
 
-  await node.confirmEnvironment();
+  // A leader records its environment.
+  cluster.cluster.elect('n2');
   expect(await first).toMatchObject(reset);
 });

@@ -8,7 +8,6 @@ import { createStore, table } from '../../../src/entries/index.js';
 import { queryOn } from '../../../src/entries/query.js';
 import { serve, sessionTables, type ServedHandler } from '../../../src/entries/server.js';
 import { localCluster } from '../../../src/entries/testing.js';
-import { poster } from '../../support/servers/served-bank.js';
 import { watch } from '../../support/servers/synced-desk.js';
 
 const Task = t.intersection([t.type({ id: t.string, cost: t.number }), t.partial({ due: t.string })]);
@@ -46,27 +45,10 @@ function storeOf(): Promise<object> {
   return Promise.resolve(createStore(definitions));
 }
 
-async function nodeOf(options: object, consensus = localCluster().member('a')) {
-  const node = await openNode({ ...definitions, commands, release: 1, consensus, ...options });
+async function nodeOf(options: object = {}) {
+  const node = await openNode({ ...definitions, commands, consensus: localCluster().member('a'), ...options });
   onTestFinished(() => node.close());
-  return node;
-}
-
-async function activeNode(options: object = {}) {
-  const node = await nodeOf(options);
-  await node.activate();
-  return node;
-}
-
-/** A node on which release 1 is active. Its command `open` lacks `allow`. */
-async function nodeBeforeActivation(next: object) {
-  const consensus = localCluster().member('a');
-  const previous = { ...definitions, release: 1, commands: { ...commands, open } };
-  const old = await nodeOf(previous, consensus);
-  await old.activate();
-  await old.close();
-  const node = await nodeOf({ commands: next, release: 2, previous, activation: 'manual' }, consensus);
-  await node.read(() => undefined);
+  await node.waitForRelease();
   return node;
 }
 
@@ -76,7 +58,7 @@ const refusalOf = (path: string, message: RegExp): unknown =>
 describe.each<[string, (options?: object) => Promise<object>]>([
   ['a store', storeOf],
   ['a state machine', (options) => Promise.resolve(createFsm({ ...definitions, commands, ...options }))],
-  ['a node', activeNode],
+  ['a node', nodeOf],
 ])('serve, for %s,', (_kind, create) => {
   it('refuses commands without allow, and says how to go on', async () => {
     const all = { commands: { ...commands, open, other: open } };
@@ -92,7 +74,7 @@ describe.each<[string, (options?: object) => Promise<object>]>([
 
 describe.each([
   ['a store', storeOf],
-  ['a node', activeNode],
+  ['a node', nodeOf],
 ])('a server of %s', (_kind, create) => {
   it.each([
     ['hides fields in results', {}, false],
@@ -112,54 +94,6 @@ describe.each([
     const { position } = client.status;
     await client.run('add', 'b');
     expect(await client.query(tasks, { at: position! }).catch((error: unknown) => error)).toMatchObject(expected);
-  });
-});
-
-describe('a node whose previous release is active', () => {
-  const forAll = { ...commands, open: command(t.null, () => 'new', { allow: true }) };
-  const forNobody = { ...commands, open: command(t.null, () => 'new', { allow: () => false }) };
-  const runOpen = async (handler: ServedHandler, id = '1') => (await poster(handler)({ id, name: 'open' })).body;
-
-  it('serves a command that lacks allow there, if the new release allows it to every user', async () => {
-    const node = await nodeBeforeActivation(forAll);
-    expect(await runOpen(serveTasks(node, { commands: forAll }))).toMatchObject({ value: 'ran' });
-  });
-
-  it('serves a command that the new release restricts only if previous lists it, until the activation', async () => {
-    const node = await nodeBeforeActivation(forNobody);
-    expect(() => serveTasks(node, { commands: forNobody })).toThrow(refusalOf('previous.commands', /of open declares/));
-    const closed = serveTasks(node, { commands: forNobody, previous: { commands } });
-    expect(await runOpen(closed)).toMatchObject({ status: 503, reason: 'ClientTooNew' });
-    const listed = serveTasks(node, { commands: forNobody, previous: { commands: { open } } });
-    expect(await runOpen(listed)).toMatchObject({ value: 'ran' });
-    await node.activate();
-    expect(await runOpen(listed, '2')).toMatchObject({ code: 'NotAllowed' });
-  });
-
-  it('does not serve a command that the new release has dropped', async () => {
-    const handler = serveTasks(await nodeBeforeActivation(commands));
-    expect(await runOpen(handler)).toMatchObject({ status: 409, reason: 'CommandUnknown' });
-  });
-
-  it('still requires allow of the new release', async () => {
-    const all = { commands: { ...commands, open } };
-    const node = await nodeBeforeActivation(all.commands);
-    expect(() => serveTasks(node, { ...all, previous: all })).toThrow(refusalOf('commands.open.allow', /is missing/));
-  });
-
-  it.each([{}, { access: { tasks: { read: true, hide: ['cost'] } } }])(
-    'hides fields in results and denies the past, with previous: %j',
-    async (previous) => {
-      const { client } = clientOf(serveTasks(await nodeBeforeActivation(commands), { previous }));
-      expect(await client.run('add', 'a')).toEqual({ id: 'a', due: 'Monday' });
-      await expect(client.query(tasks, { at: 0 })).rejects.toMatchObject({ problem: { reason: 'PastDenied' } });
-    },
-  );
-
-  it.each(['requireAllow', 'defaultPast'])('has no option previous.%s', async (name) => {
-    const node = await nodeBeforeActivation(commands);
-    const refusal = refusalOf(`previous.${name}`, /is not an option: use/);
-    expect(() => serveTasks(node, { previous: { [name]: false } })).toThrow(refusal);
   });
 });
 

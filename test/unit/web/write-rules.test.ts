@@ -39,7 +39,7 @@ const user = { id: 'ada' };
 async function activeNode(): Promise<object> {
   const node = await openNode({ ...definitions, commands, consensus: localCluster().member('a') });
   onTestFinished(() => node.close());
-  await node.activate();
+  await node.waitForRelease();
   return node;
 }
 

@@ -6,7 +6,8 @@ import { tables } from './schema.ts';
 
 const command = commandOn(tables).forUser<User>();
 
-// Every node runs every command, and must get the same result. Use `tx.at` and `idFor`, not the clock or randomness.
+// The leader runs a command, and the other nodes apply its changes. If clients run these commands too, they must get
+// the same result, so use `tx.at` and `idFor` instead of the clock and randomness.
 export const commands = {
   add: command(
     z.object({ title: z.string().min(1).max(200) }),

@@ -22,7 +22,7 @@ export type Equality<A> = (a: A, b: A) => boolean;
 export type MaintainerClass = new (host: MaintainerHost) => Maintainer;
 
 /** Keeps live queries up to date. It gets each batch and each reset before any subscriber of the store does. */
-export interface Maintainer extends Required<Omit<Listener, 'end'>> {
+export interface Maintainer extends Required<Pick<Listener, 'deliver' | 'reset'>> {
   /**
    * Emits the present result, and later ones until the returned function is called. The store completes the sink when
    * it closes. Batches that the subscriber writes during this call are delivered after it.

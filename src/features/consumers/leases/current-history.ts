@@ -1,4 +1,4 @@
-import type { BlockLog } from '../../../storage/blocks/block-log.js';
+import type { LeaseLog } from './lease-log.js';
 import type { ConsumerRecord, ConsumerRecords } from '../../../storage/blocks/block-positions.js';
 import type { ReadOnlyLog } from '../../../log/log.js';
 import type { HistoryStamp } from '../../../log/history/history-stamp.js';
@@ -9,12 +9,12 @@ export type Progress = Pick<ConsumerRecord, 'lineage' | 'generation' | 'offset' 
 /** Distinguishes positions in the history that this process has loaded from positions in a replaced history. */
 export class CurrentHistory {
   readonly #log: ReadOnlyLog;
-  readonly #blocks: BlockLog;
+  readonly #blocks: LeaseLog;
   /** The log generations in which positions are valid, oldest first. A restore that only skips ahead adds one. */
   #generations: string[] = [];
   #stamp: HistoryStamp | undefined;
 
-  constructor(log: ReadOnlyLog, blocks: BlockLog) {
+  constructor(log: ReadOnlyLog, blocks: LeaseLog) {
     this.#log = log;
     this.#blocks = blocks;
     this.reset();

@@ -1,11 +1,10 @@
-// Named consumers on a shared log.
+// Named consumers on a shared log, or in a cluster.
 //
 // - A record has a position and at most one lease. All records change together, by compare-and-set.
 // - A reader writes a position only to a record that has its lease, so a former owner changes nothing.
 // - A lease is taken, or its record removed, only if it was given up or has not been renewed for its whole duration.
 //   Its owner stops handing out batches before that. For an operator's changes, see edit-record.ts.
 // - A process reads the records before it removes blocks. Batches are held in the log, not in memory.
-import type { BlockLog } from '../../../storage/blocks/block-log.js';
 import { positionOf, type ConsumerRecord, type ConsumerRecords } from '../../../storage/blocks/block-positions.js';
 import type { IdleCall } from '../../../storage/blocks/block-store.js';
 import type { ConsumerPosition, ConsumerStatus } from '../../../log/byte-log.js';
@@ -20,6 +19,7 @@ import type { ConsumerClaim, ConsumerRegistry, ConsumerRequest, PositionEdit } f
 import { ConsumerLease, type Creation } from './consumer-lease.js';
 import { CurrentHistory, type Progress } from './current-history.js';
 import { editRecord, type RecordAccess } from './edit-record.js';
+import type { LeaseLog } from './lease-log.js';
 import { LeaseWatch, renewalOf } from './lease-watch.js';
 import { leasedClaim } from './leased-claim.js';
 
@@ -32,7 +32,7 @@ const NAME_LENGTH_MAX = 200;
 export interface LeasedConsumersParts {
   readonly parts: StoreParts;
   /** Must have `positions`. */
-  readonly log: BlockLog;
+  readonly log: LeaseLog;
   readonly takeoverMs: number;
   readonly sync: () => Promise<void>;
 }
@@ -63,8 +63,13 @@ export class LeasedConsumers implements ConsumerRegistry, StoredFollowers {
 
   /** Call before the store receives blocks. @throws (rejects) `Damaged`, `LogRefused` */
   async load(): Promise<void> {
-    const { feed } = this.#parts.parts;
     await this.#update();
+    this.attach();
+  }
+
+  /** Like `load`, without reading the records. */
+  attach(): void {
+    const { feed } = this.#parts.parts;
     const reset = (): void => {
       this.#history.reset();
       this.#savedRestore = this.#save();

@@ -63,7 +63,7 @@ export class LocalStream implements AnyStream {
   }
 }
 
-/** A stream outside `streamsAsState`, which a node's commands must not read: a new node, for one, lacks its events. */
+/** A stream outside `streamsAsState`, which the entries of a node of memoir 0.13 or earlier could not read. */
 export function unreadableStream({ name, head }: AnyStream): AnyStream {
   const refuse = (): never => {
     const advice = 'Add its prefix to `streamsAsState`';

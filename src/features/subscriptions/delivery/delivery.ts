@@ -60,16 +60,6 @@ export interface Start {
   readonly isSaved: boolean;
   /** True if the log knows that a restore has replaced the history of the position. */
   readonly isInvalid?: boolean;
-  /** True if the subscriber had already caught up on the store that this one replaces. */
-  readonly isCaughtUp?: boolean;
-}
-
-interface Handover extends Required<Pick<Start, 'isSaved' | 'isCaughtUp'>> {
-  readonly position: string;
-  /** The position of the last message. */
-  readonly previous: string | undefined;
-  /** True if the position belongs to a history that is gone. */
-  readonly isReplaced: boolean;
 }
 
 export class Delivery {
@@ -86,12 +76,9 @@ export class Delivery {
   /** The number of loads since the subscriber last caught up. */
   #loads = 0;
   #progressAt = -Infinity;
-  #isCaughtUp: boolean;
+  #isCaughtUp = false;
 
-  constructor(
-    parts: DeliveryParts,
-    { checkpoint, stamp, loss, isSaved, isInvalid = false, isCaughtUp = false }: Start,
-  ) {
+  constructor(parts: DeliveryParts, { checkpoint, stamp, loss, isSaved, isInvalid = false }: Start) {
     this.#parts = parts;
     this.#copy = new CopyState(parts.parts, parts.settings, checkpoint, parts.term.lateAcks);
     this.#stamp = stamp;
@@ -99,22 +86,6 @@ export class Delivery {
     parts.reports.position = checkpoint.offset;
     this.#loss = loss;
     this.#isSaved = isSaved;
-    this.#isCaughtUp = isCaughtUp;
-  }
-
-  /** Waits for all acknowledgements, and returns where a replacement store continues. Call it after `run` ends. */
-  *handOver(): Steps<Handover> {
-    const { emitter } = this.#parts;
-    while (emitter.unacked > 0) yield emitter.nextChange();
-    const isReplaced = this.#loss === 'replaced' || this.#stamp.hasDiverged;
-    const { previous, reached, isWithdrawn } = emitter;
-    return {
-      position: isWithdrawn ? reached! : this.#copy.mark.position,
-      previous,
-      isReplaced,
-      isSaved: this.#isSaved,
-      isCaughtUp: this.#isCaughtUp,
-    };
   }
 
   /** Runs until the store is closed and all its batches are emitted. */
@@ -129,8 +100,6 @@ export class Delivery {
       if (this.#loss === undefined && !this.#stamp.wasRestored) moveTo(copy.mark);
       for (;;) {
         copy.noteLateAcks(term.lateAcks);
-        // A paused subscription of a node gets the rest from the next store.
-        if (parts.feed.closed && emitter.isPaused) return;
         const obstacle = emitter.obstacle();
         if (obstacle !== undefined) yield obstacle;
         else if (this.#loss !== undefined || this.#stamp.wasRestored) yield* this.#recover();

@@ -16,8 +16,6 @@ import { WaitingMessages, type TermParts } from '../handlers/waiting-messages.js
 
 export interface EmitterParts extends TermParts {
   readonly sink: SafeSink<AnyMessage>;
-  /** Holds back all messages while it returns true. It is called again after each batch, and after `wake`. */
-  readonly isPaused?: ((wake: () => void) => boolean) | undefined;
   /** Gets the position whenever acknowledgements or skipped batches move it. */
   readonly onProgress: (mark: Mark) => void;
   /** Called for an acknowledgement that arrives after another subscriber may have taken over. */
@@ -48,10 +46,8 @@ const NOTHING = Object.freeze([]);
 export class Emitter {
   /** The position of the last message, or the one that the subscriber has saved. */
   previous: string | undefined;
-  /** The position up to which all messages are acknowledged. */
-  reached: string | undefined;
   /** True if `handleMessages` has dropped the unacknowledged messages. */
-  isWithdrawn = false;
+  #isWithdrawn = false;
   readonly waiting: WaitingMessages;
   readonly #parts: EmitterParts;
   readonly #window: AckWindow;
@@ -139,15 +135,10 @@ export class Emitter {
     }
   }
 
-  get isPaused(): boolean {
-    return this.#parts.isPaused?.(this.wake) === true;
-  }
-
   /** What the caller must wait for before it reads and emits a message; undefined if it need not wait. */
   obstacle(maxUnacked = this.#parts.settings.maxUnacked): Promise<unknown> | undefined {
     const { parts, term } = this.#parts;
     if (this.#isStopped) return Promise.resolve();
-    if (this.isPaused) return this.nextChange();
     if (this.unacked >= maxUnacked || this.#window.bytes >= UNACKED_BYTES_MAX) return this.nextChange();
     if (this.#window.bytes >= UNACKED_BYTES_MIN && heap.read().nearlyFull !== undefined) return this.nextChange();
     if (this.#slice.isDue()) return this.#slice.pause();
@@ -258,8 +249,8 @@ export class Emitter {
   };
 
   #withdraw(first: AnyMessage): void {
-    if (this.isWithdrawn) return;
-    this.isWithdrawn = true;
+    if (this.#isWithdrawn) return;
+    this.#isWithdrawn = true;
     this.previous = first.previous;
     this.#window.clear();
     this.#onNextAck?.();

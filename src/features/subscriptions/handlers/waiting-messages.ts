@@ -3,7 +3,6 @@
 
 import type { AnyBatch } from '../../../log/batch.js';
 import type { HistoryStamp } from '../../../log/history/history-stamp.js';
-import type { Relay } from '../../../log/streams/relay.js';
 import { Cancellation } from '../../../platform/async/abort.js';
 import { platform } from '../../../platform/platform.js';
 import { readBatch } from '../../consumers/consumer-lag.js';
@@ -20,8 +19,6 @@ export interface TermParts {
   readonly settings: SubscriptionSettings;
   readonly term: ConsumerTerm;
   readonly reports: Reports;
-  /** Set if the subscription continues on another store when this one closes. */
-  readonly currentLineage: Relay['currentLineage'];
 }
 
 /** The key of a message's `Ticket`, on its `ack` function. It is global, so that two copies of memoir work together. */
@@ -136,9 +133,9 @@ export class WaitingMessages {
     this.#pause?.abort();
   }
 
-  /** Called when `close` has stopped waiting. The stream of a node continues on its next store. */
+  /** Called when `close` has stopped waiting. */
   onClosed(): void {
-    if (this.#parts.currentLineage === undefined) this.endStream?.();
+    this.endStream?.();
   }
 
   /** Lets no further call begin, and tells a running one to stop. */
@@ -149,8 +146,8 @@ export class WaitingMessages {
 
   /** Gives up a message and all later ones. Call it while no handler runs. */
   drop({ emitted }: Ticket): 'dropped' {
-    const { settings, reports, currentLineage } = this.#parts;
-    if (!this.#isRevoked && !settings.isDurable && currentLineage === undefined)
+    const { settings, reports } = this.#parts;
+    if (!this.#isRevoked && !settings.isDurable)
       reports.stuck('completes without the rest, since its store has closed and its handler fails');
     this.#isRevoked = true;
     this.#withdraw(emitted);
@@ -194,7 +191,7 @@ export class WaitingMessages {
   async #call(ticket: Ticket, handler: Handler | undefined): Promise<Outcome> {
     const { parts, term, reports } = this.#parts;
     for (;;) {
-      if (this.#isRevoked || this.#isReplaced) return this.drop(ticket);
+      if (this.#isRevoked) return this.drop(ticket);
       if (parts.erasures.isRunning) await parts.erasures.whenIdle();
       else if (!term.isFresh && !term.ending.aborted) await term.renew();
       else if (this.#isCurrent(ticket)) break;
@@ -205,12 +202,6 @@ export class WaitingMessages {
     const call = (): unknown => handler(message, (this.#stopping ??= new AbortController()).signal);
     await (message.marker === undefined ? reports.status.whileCalling(call) : call());
     return 'handled';
-  }
-
-  /** True if a node has switched to another history, as it does for an erasure. */
-  get #isReplaced(): boolean {
-    const { parts, currentLineage } = this.#parts;
-    return currentLineage !== undefined && currentLineage() !== parts.log.lineage;
   }
 
   #isCurrent({ message: { marker, load, offset, changes }, stamp }: Ticket): boolean {

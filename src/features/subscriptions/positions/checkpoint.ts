@@ -91,9 +91,3 @@ export function inLineage(checkpoint: Checkpoint, lineage: string): Checkpoint {
   const versions = new Map([...checkpoint.versions.keys()].map((table) => [table, '']));
   return { ...checkpoint, lineage, newest: checkpoint.offset, at: undefined, loads, versions };
 }
-
-/** Moves a serialized checkpoint to a lineage that has all batches of `from`, so that no table becomes outdated. */
-export function continuedCheckpoint(text: string, from: string, lineage: string): string {
-  const checkpoint = readCheckpoint(text);
-  return checkpoint.lineage === from ? writeCheckpoint({ ...checkpoint, lineage }) : text;
-}

@@ -40,14 +40,19 @@ export async function findContinuation(
 }
 
 /**
- * Whether a cluster's history has the batch of a position of `after` under a new lineage. A repair keeps the offset and
- * the time of every batch, but not always its content, so only the user can decide to continue.
+ * Whether a cluster's history has the batch of a position of `after` under a new lineage. A repair of memoir 0.13 has
+ * kept the offset and the time of every batch, but not always its content, so only the user can decide to continue.
  */
 export async function keepsOffsets(
   { parts, settings, store }: FailoverParts,
   { lineage, newest, at }: Pick<Checkpoint, 'lineage' | 'newest' | 'at'>,
 ): Promise<boolean> {
-  if (!settings.hasAfter || parts.settings.machine === undefined || !isSameLog(lineage, store.lineage)) return false;
+  if (!settings.hasAfter || !isOfCluster(parts) || !isSameLog(lineage, store.lineage)) return false;
   const state = { lineage: store.lineage, offset: newest, at };
   return (await isInHistory(store, state, streamFloor(parts.streams.source))) !== false;
+}
+
+/** True for the store of a node, or of a state machine. */
+export function isOfCluster({ settings, logKind }: SubscriptionParts): boolean {
+  return logKind.node !== undefined || settings.machine !== undefined;
 }

@@ -1,7 +1,6 @@
 import type { HistoryStamp } from '../../../log/history/history-stamp.js';
 import { isSameLog } from '../../../log/lineage.js';
 import { streamFloor } from '../../../log/streams/cursor.js';
-import type { Relay } from '../../../log/streams/relay.js';
 import { isNamed } from '../../../log/system-catalog/environment.js';
 import { endOfLineage } from '../../../log/system-catalog/recoveries.js';
 import { onAbort } from '../../../platform/async/abort.js';
@@ -10,9 +9,11 @@ import { HangWatch } from '../../../platform/scheduling/hang-watch.js';
 import { environmentMismatch } from '../../effects/environment.js';
 import { emptyCheckpoint, readCheckpoint, storedCheckpoint, type Checkpoint } from './checkpoint.js';
 import { isInHistory, type History } from './copy-validity.js';
-import type { Delivery, DeliveryParts, Start } from '../delivery/delivery.js';
+import type { DeliveryParts, Start } from '../delivery/delivery.js';
 import { unnamedLogError, type StoredSource } from '../required-environment.js';
 import { firstPosition } from '../subscription-settings.js';
+
+import { isOfCluster } from './failover.js';
 
 export interface SubscribedStore extends History {
   /** Only stores on a shared log have this method. */
@@ -33,7 +34,6 @@ export interface StartParts extends DeliveryParts {
   readonly canLag: boolean;
   readonly stored: StoredSource | undefined;
   readonly remembered: Remembered | undefined;
-  readonly relay: Relay<Delivery> | undefined;
 }
 
 /** Finds the position of a subscriber, and compares it with the log. */
@@ -42,7 +42,6 @@ export function* findStart(parts: StartParts): Steps<Start> {
   const { after, hasAfter, initial, needsBatches, stream } = settings;
   const { log } = parts.parts;
   if (settings.isDurable) yield* whenInOwnEnvironment(parts);
-  if (parts.relay?.reader !== undefined) return yield* takeOver(parts, parts.relay.reader);
   if (remembered !== undefined && typeof after !== 'function') {
     // Without `after`, a new subscriber may start with an empty copy, so the rows are reloaded.
     const loss = initial && !hasAfter ? 'unsure' : undefined;
@@ -61,22 +60,10 @@ export function* findStart(parts: StartParts): Steps<Start> {
     return { checkpoint, stamp: log.stamp(), loss: 'replaced', isSaved, isInvalid: true };
   const { lineage } = isSaved ? readCheckpoint(term.start.checkpoint) : checkpoint;
   if (lineage !== checkpoint.lineage && settings.selection.eventTypes.length > 0) {
-    if (parts.parts.settings.machine === undefined) parts.reports.onPositionCopied(checkpoint.offset);
+    if (!isOfCluster(parts.parts)) parts.reports.onPositionCopied(checkpoint.offset);
     else parts.reports.onFailover(checkpoint.offset, 'a recovery of the cluster');
   }
   return { ...(yield* compare(parts, checkpoint, true)), isSaved };
-}
-
-/** Continues the delivery of a store that this one has replaced. */
-function* takeOver(parts: StartParts, before: Delivery): Steps<Start> {
-  const what = (): string => 'waits for the `ack` of its messages before it continues with a new state machine';
-  const { position, previous, isReplaced, ...state } = yield* watched(parts, what, before.handOver());
-  parts.emitter.previous = previous;
-  const reached = readCheckpoint(position);
-  // The position of an empty log is valid in any lineage.
-  const checkpoint = reached.newest === 0 ? { ...reached, lineage: parts.store.lineage } : reached;
-  const start = yield* compare(parts, checkpoint, true);
-  return { ...start, ...state, loss: isReplaced ? 'replaced' : start.loss };
 }
 
 /** Waits while the log belongs to another environment, so that a copy never writes to the original's targets. */
@@ -99,9 +86,10 @@ function* whenInOwnEnvironment(start: StartParts): Steps<void> {
 /** Makes sure that the log has an environment, unless this store records one with its next batch. */
 function* whenNamed({ parts, emitter }: StartParts, { settings, metadata }: StoredSource): Steps<void> {
   if (settings.isReadOnly && !isNamed(metadata.sequences)) throw unnamedLogError();
-  if (settings.machine === undefined) return;
+  if (parts.logKind.node === undefined) return;
   // A node that is catching up does not know yet whether its cluster is a copy.
-  while (!isNamed(metadata.sequences)) {
+  yield parts.logKind.node.whenStarted();
+  while (parts.log.head > 0 && !isNamed(metadata.sequences)) {
     parts.streams.checkOpen();
     yield emitter.nextChange();
   }
@@ -134,9 +122,9 @@ function continued({ parts, store, settings }: StartParts, checkpoint: Checkpoin
 
 /** Waits until the store has reached a position that comes from another process. */
 function* catchUp({ parts, store, emitter }: StartParts, { lineage, newest }: Checkpoint): Steps<void> {
-  // The position may come from a node that has already switched to the lineage after an erasure.
+  // The position may come from a node that has already switched to the lineage after a recovery.
   const mayBeNext = (): boolean =>
-    parts.settings.machine !== undefined &&
+    isOfCluster(parts) &&
     isSameLog(lineage, store.lineage) &&
     endOfLineage(lineage, store.lineage, parts.metadata.settings) === undefined;
   // A replica has no lineage before its first batch.

@@ -11,7 +11,7 @@ export interface BackupRecord {
   /** A number that grows with each erasure. */
   readonly erasure: number;
   readonly head: number;
-  /** Present if the data are those of a node that has diverged from its cluster: the first entry that differs. */
+  /** Present for the data of a diverged node of memoir 0.13 or earlier: the first entry that differs. */
   readonly divergedAt?: number;
   /** Absent if the backup was opened for writing or repaired since its last update. */
   readonly manifest?: BackupManifest | undefined;

@@ -29,7 +29,7 @@ export interface FrozenLog {
   /** In the folder of a node: grows with each deletion of history, which a backup treats as an erasure. */
   readonly deletions?: number;
   readonly isOfNode?: boolean;
-  /** Present if the data are those of a node that has diverged from its cluster: the first entry that differs. */
+  /** Present for the data of a diverged node of memoir 0.13 or earlier: the first entry that differs. */
   readonly divergedAt?: number;
   /** The releases of the set of stores (tenants) that this log or backup belongs to, if any. */
   readonly releases?: SetReleases | undefined;
@@ -73,7 +73,11 @@ const GROUP_BYTES = 2 ** 15;
  * @param to an empty log whose next offset is the floor of the source
  * @throws (rejects) `Damaged`, `FormatUnknown`, `LogRefused`
  */
-export async function copyContents(settings: CopySettings, source: FrozenLog, to: CopyTarget): Promise<void> {
+export async function copyContents(
+  settings: CopySettings,
+  source: Pick<FrozenLog, 'positions' | 'movesConsumers'> & { readonly log: ReadableLog & RetentionRecorder },
+  to: CopyTarget,
+): Promise<void> {
   const from = source.log;
   const snapshots = await usableSnapshots(from);
   if (from.floor > 1 && snapshots.length === 0) throw missingStateError(from);

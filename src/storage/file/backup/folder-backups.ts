@@ -17,7 +17,7 @@ export interface RestoreBackupOptions {
   readonly at?: number | Date | undefined;
   /**
    * Required if the backup records releases after `at`: `'keep'` to continue with the newest release, or `'forget'` to
-   * return to the release that ran at that time. A node's backup assumes `'forget'`. Default: none.
+   * return to the release that ran at that time. Default: none; `'forget'` for a node of memoir 0.13 or earlier.
    */
   readonly laterReleases?: 'keep' | 'forget' | undefined;
   /**

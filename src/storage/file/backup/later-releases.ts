@@ -33,7 +33,7 @@ export async function schemaToKeep(
   throw new MemoirError('OptionInvalid', message, { offset });
 }
 
-/** True if a cluster node wrote the log. A node can resume a state only with the release recorded in that state. */
+/** True if a node of memoir 0.13 or earlier has recorded the newest release. Its states need their own release. */
 export async function isLogOfNode(log: ReadableLog): Promise<boolean> {
   const newest = await log.newestSchema?.();
   const releases = newest && schemaInNotes(newest.notes).record?.history.releases;

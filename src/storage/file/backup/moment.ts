@@ -53,7 +53,7 @@ export async function logUntil(
   const earlier = head < oldest ? await stateBefore(log, oldest, head, choice) : undefined;
   // Omit the head's snapshot, and with 'forget' all but the oldest: a later release may have written them.
   const before = usable.filter((offset) => offset > oldest && offset < head);
-  // A node keeps the snapshots of releases up to the head: an activation builds projections without a batch.
+  // Keep an old node's snapshots of releases up to the head: its activations have built projections without a batch.
   const newer = choice !== 'forget' ? before : isOfNode ? await snapshotsUpTo(log, head, before) : [];
   const snapshots = earlier ? [head] : usable.filter((offset) => offset === oldest || newer.includes(offset)).reverse();
   if (at instanceof Date && head === log.head) await warnIfEndsBefore(log, at, onWarning);

@@ -36,7 +36,7 @@ export interface BackupUpdate {
   readonly isReplaced: boolean;
   /** The batches that only the backup had, and that are gone since it was replaced. Both offsets are inclusive. */
   readonly lost?: { readonly from: number; readonly to: number };
-  /** Present if the data are those of a node that has diverged from its cluster: the first entry that differs. */
+  /** Present for the data of a diverged node of memoir 0.13 or earlier: the first entry that differs. */
   readonly divergedAt?: number;
   /** The damaged snapshots of the source, which were left out. */
   readonly skipped?: readonly Skipped[];

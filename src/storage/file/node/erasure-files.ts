@@ -1,5 +1,6 @@
 // The subfolders that a node uses during a cluster-wide erasure. See docs/design/erasure.md#erasure-in-a-cluster.
 
+import type { ReadableLog } from '../../../log/byte-log.js';
 import type { ErasureFiles } from '../../../log/stored/node-log.js';
 import { copyContents } from '../backup/copy-contents.js';
 import { CopyWriter } from '../backup/copy-writer.js';
@@ -22,21 +23,21 @@ const COPY = 'erasure-copy.tmp';
 const INCOMPLETE = 'erasure-history.tmp';
 const PREPARED = /^erasure-[0-9a-f]{32}$/;
 
-const preparedName = (lineage: string): string => `erasure-${lineage}`;
+const preparedName = (id: string): string => `erasure-${id}`;
 
 export function erasureFiles(settings: FileLogSettings): ErasureFiles {
   const { host, dir } = settings;
   const { disk } = host;
   return {
-    openCopy: (lineage, onRead) =>
-      openCopy(settings, lineage, onRead).catch((error: unknown) => {
+    openCopy: (lineage, onRead, source) =>
+      openCopy(settings, lineage, onRead, source).catch((error: unknown) => {
         throw toMemoirError(error, `cannot copy the log in ${dir}`);
       }),
     removeCopy: () => removeLeadersCopy(settings),
-    prepare: (lineage, floor) =>
-      stageIn(settings, { staged: INCOMPLETE, committed: preparedName(lineage) }, lineage, floor),
-    async findPrepared(lineage) {
-      const name = preparedName(lineage);
+    prepare: (lineage, floor, id) =>
+      stageIn(settings, { staged: INCOMPLETE, committed: preparedName(id) }, lineage, floor),
+    async findPrepared(id) {
+      const name = preparedName(id);
       if (!(await disk.list(dir)).includes(name)) return undefined;
       return { commit: () => renameDurably(disk, dir, name, REPLACING_HISTORY) };
     },
@@ -59,19 +60,20 @@ export function erasureFiles(settings: FileLogSettings): ErasureFiles {
   };
 }
 
-async function openCopy(settings: FileLogSettings, lineage: string, onRead: () => void) {
+async function openCopy(settings: FileLogSettings, lineage: string, onRead: () => void, source?: ReadableLog) {
   const { host, codecs } = settings;
   const dir = `${settings.dir}/${COPY}`;
   await removeLeadersCopy(settings);
   await host.disk.makeDir(dir);
-  await withFrozenFolder(host, settings.dir, async ({ log }) => {
+  const copyFrom = async (log: ReadableLog): Promise<void> => {
     const { floor } = log;
     const last = entryBefore(host, floor);
     await writeShutdownMarker(host.disk, dir, { ...last, lineage, isReset: floor > 1 });
     const writer = new CopyWriter(host, dir, { lineage, floor, last, hasMarker: true });
     await copyContents({ codecs, onRead }, { log, positions: [] }, writer);
     await writer.flush();
-  });
+  };
+  await (source === undefined ? withFrozenFolder(host, settings.dir, ({ log }) => copyFrom(log)) : copyFrom(source));
   const copy = { ...settings, dir, isCopy: false, blockingWrites: false };
   return { log: await openFileLog(copy), readSnapshot: readSnapshotRange.bind(undefined, copy) };
 }

@@ -1,6 +1,5 @@
 import type { NodeFolder } from '../../../log/stored/node-log.js';
 import { readCompletedBackup } from '../backup/backup-record.js';
-import { newestHeader } from '../backup/contents-id.js';
 import type { FileLogSettings } from '../file-log-settings.js';
 import { NODE_MARK } from '../files/file-names.js';
 import { filePositionStore } from '../files/file-position-store.js';
@@ -9,8 +8,8 @@ import { openFileLog } from '../open-file-log.js';
 import { agreementFile } from './agreement-file.js';
 import { erasureFiles } from './erasure-files.js';
 import { raiseMark } from './node-mark.js';
-import { newestIntactSnapshot, readSnapshotRange } from './node-snapshots.js';
-import { hasCommittedHistory, stageHistory } from './staged-history.js';
+import { readSnapshotRange } from './node-snapshots.js';
+import { stageHistory } from './staged-history.js';
 
 export function nodeFolder(settings: FileLogSettings): NodeFolder {
   const { dir } = settings;
@@ -19,11 +18,10 @@ export function nodeFolder(settings: FileLogSettings): NodeFolder {
     openFileLog({ ...settings, policy: 'always', blockingWrites: false, node: { lineage } });
   return {
     open,
+    isOfNode: async () => (await listIfExists(disk, dir)).includes(NODE_MARK),
     recordDeletions: (number) => raiseMark(disk, dir, NODE_MARK, number),
     agreement: agreementFile(disk, dir),
     erasure: erasureFiles(settings),
-    newestSnapshot: async () => (await newestIntactSnapshot(settings))?.bytes,
-    newestSchema: async () => (await newestHeader(disk, dir, await listIfExists(disk, dir)))?.schema,
     async readPositions(lineage) {
       const source = await readCompletedBackup(disk, dir);
       const all = await filePositionStore(disk, dir).load();
@@ -31,8 +29,5 @@ export function nodeFolder(settings: FileLogSettings): NodeFolder {
     },
     readSnapshot: (offset, at, length) => readSnapshotRange(settings, offset, at, length),
     stageHistory: (lineage, floor) => stageHistory(settings, lineage, floor),
-    async finishHistory() {
-      if (await hasCommittedHistory(disk, dir)) await (await open()).close();
-    },
   };
 }

@@ -37,8 +37,8 @@ export function isDamage(error: unknown): error is MemoirError {
 }
 
 /**
- * True for the newest snapshot of a node, which a backup must not leave out: the activation of a release changes the
- * state without a batch, so the log cannot replace that snapshot.
+ * True for the newest snapshot of a node of memoir 0.13 or earlier, which a backup must not leave out: the activation
+ * of a release has changed the state without a batch, so the log cannot replace that snapshot.
  */
 export async function isNeededByNode(offset: number, snapshots: readonly number[], isOfNode: () => Promise<boolean>) {
   return offset === Math.max(...snapshots) && (await isOfNode());

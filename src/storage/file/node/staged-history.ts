@@ -10,8 +10,8 @@ import { logFilesIn, removeAll, removeCopy } from '../backup/folders.js';
 import { entryBefore } from '../backup/write-folder.js';
 import type { FileLogSettings } from '../file-log-settings.js';
 import { CONSUMERS, indexesIn, NEXT_HISTORY, REPLACING_HISTORY, segmentsIn, snapshotsIn } from '../files/file-names.js';
-import { listIfExists, type Disk } from '../host/disk.js';
-import { removeShutdownMarker } from '../recovery/shutdown-marker.js';
+import { type Disk } from '../host/disk.js';
+import { readShutdownMarker, removeShutdownMarker, writeShutdownMarker } from '../recovery/shutdown-marker.js';
 import { verifiedSnapshot } from './node-snapshots.js';
 
 const STAGED = 'history.tmp';
@@ -39,16 +39,21 @@ export async function stageIn(
   await removeCopy(disk, path);
   await disk.makeDir(path);
   const writer = new CopyWriter(host, path, { lineage, floor: last.offset + 1, last, hasMarker: false });
+  let isReset = floor !== undefined && floor > 1;
   return {
-    append: (bodies, schema) => writer.append(bodies, schema),
+    append(bodies, schema) {
+      isReset = false;
+      return writer.append(bodies, schema);
+    },
     saveSnapshot: async (bytes) => writer.shelf.save((await verifiedSnapshot(bytes, codecs)).offset, asChunks(bytes)),
-    commit: () => renameDurably(disk, dir, names.staged, names.committed),
+    async commit() {
+      await writer.flush();
+      // Without a segment, only the marker says that the log begins after its snapshot.
+      if (isReset) await writeShutdownMarker(disk, path, { ...last, lineage, isReset });
+      await renameDurably(disk, dir, names.staged, names.committed);
+    },
     discard: () => removeCopy(disk, path),
   };
-}
-
-export async function hasCommittedHistory(disk: Disk, dir: string): Promise<boolean> {
-  return (await listIfExists(disk, dir)).some((name) => name === NEXT_HISTORY || name === REPLACING_HISTORY);
 }
 
 /** Moves committed history into place, and removes uncommitted history. The caller holds the lock. */
@@ -68,7 +73,9 @@ export async function finishStagedHistory(disk: Disk, dir: string): Promise<void
     .filter(([base]) => base === segments[0]?.[0])
     .map(([, name]) => name);
   await removeAll(disk, dir, outdated);
-  await runSteps(removeShutdownMarker(disk, dir));
+  const end = await readShutdownMarker(disk, `${dir}/${NEXT_HISTORY}`);
+  if (segments.length > 0) await runSteps(removeShutdownMarker(disk, dir));
+  else if (end?.isReset === true) await writeShutdownMarker(disk, dir, end);
   // In this order, a reader of the folder sees a valid log at every moment.
   for (const [, name] of [...segments, ...snapshotsIn(staged)])
     await renameDurably(disk, dir, `${NEXT_HISTORY}/${name}`, name);

@@ -44,7 +44,7 @@ export interface LogReport {
   readonly missing?: readonly string[];
   /** What was not verified or copied: batches that the log no longer has, and rows that cannot be decoded here. */
   readonly skipped?: readonly Skipped[];
-  /** Present if the data are those of a node that has diverged from its cluster: the first entry that differs. */
+  /** Present for the data of a diverged node of memoir 0.13 or earlier: the first entry that differs. */
   readonly divergedAt?: number;
   /** Segments, then snapshots, oldest first. */
   readonly files: readonly FileReport[];

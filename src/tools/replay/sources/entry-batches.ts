@@ -9,7 +9,7 @@ export function entryOf(batch: AnyBatch): EntryMeta | undefined {
 
 /**
  * The command of the program that an entry has run. Undefined for a skipped entry, and for memoir's entries, such as
- * timers, activations and merges: a replay merges their batches, like those of a single store that have no command.
+ * timers and setup entries: a replay merges their batches, like those of a single store that have no command.
  */
 export function commandOfEntry(
   { command, outcome }: EntryMeta,

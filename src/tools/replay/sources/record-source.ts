@@ -40,10 +40,10 @@ export class RecordSource implements CommandSource {
     // A record lacks the fields that were hidden from the user, so the handler would now remove them.
     if (batch.meta['code'] === 'HiddenFieldRemoved') return { name, reason: 'unread' };
     const { validity, input: validated } = command.validate(version, input);
-    const { partialUser = false, direct = false, checksum } = storedRecordOf(batch.meta)!;
+    const { partialUser = false, direct = false, checksum, entry } = storedRecordOf(batch.meta)!;
     // Under rules version 0, a call without an id has no user.
     const lacksUser = direct && !record.id.startsWith(PLAIN_ID_PREFIX);
-    const { index = 0, term = 0 } = entryOf(batch) ?? {};
+    const { index = 0, term = 0 } = entry ?? entryOf(batch) ?? {};
     const execute: Rerun['execute'] = (tx) =>
       withRecordedUser(record, partialUser, (watched) => {
         if (validity === 'invalid') throw new CannotRerun({ name, reason: 'input' });
@@ -62,16 +62,16 @@ export class RecordSource implements CommandSource {
     // An erasure is not a command, although in a cluster its batch names one, and can change session rows.
     if (erasesOf(batch) !== undefined) return undefined;
     const entry = entryOf(batch);
-    const name = entry === undefined ? servedCommand(batch) : commandOfEntry(entry, this.#commands);
+    const name = entry === undefined ? calledCommand(batch, this.#commands) : commandOfEntry(entry, this.#commands);
     return name === undefined || name === CONFIRM ? undefined : { name, reason: 'unrecorded' };
   }
 }
 
-/** The name of a served command without a record. Such a batch is recognized by its session or command id row. */
-function servedCommand({ meta, changes }: AnyBatch): string | undefined {
+/** The name of a command without a record. One that is no longer defined is recognized by its session or id row. */
+function calledCommand({ meta, changes }: AnyBatch, commands: ReadonlyMap<string, unknown>): string | undefined {
   const name = meta['command'];
   const isServed = changes.some(({ table, after }) => after && (table === SESSIONS || table === COMMAND_IDS));
-  return isServed && typeof name === 'string' ? name : undefined;
+  return typeof name === 'string' && (isServed || commands.has(name)) ? name : undefined;
 }
 
 function withTrace<A extends object>(info: A, { traceparent, tracestate }: Meta): A {

@@ -8,8 +8,6 @@ export interface LogEntry {
   /** The number of the proposal; 0 for the entry of a new leader. */
   readonly proposal: number;
   readonly data: Uint8Array | undefined;
-  /** Instead of data: a state that replaces that of all nodes, and the highest index that it has seen. */
-  readonly backup?: { readonly bytes: Uint8Array; readonly index: number };
 }
 
 /** A snapshot of a machine, with the index and term of its newest entry. */
@@ -17,8 +15,6 @@ export interface StoredSnapshot {
   readonly index: number;
   readonly term: number;
   readonly bytes: Uint8Array;
-  /** What a node adds to the indexes of later entries, so that they are above those of a restored backup. */
-  readonly indexOffset?: number;
 }
 
 /** The state that a node must not lose in a crash. */

@@ -1,5 +1,5 @@
 import { MemoirError, SerialQueue } from '../../../core/facade.js';
-import type { Consensus, ConsensusListener, Member } from '../../../fsm/host/consensus.js';
+import type { Consensus, ConsensusListener, Member } from '../../../fsm/node/consensus.js';
 import { readAll } from '../../../fsm/replicated-fsm.js';
 import type { LogEntry, StoredSnapshot } from './disk.js';
 import { CHUNK_MS, KEPT_ENTRIES, type NodeParts, type Runner } from './node-parts.js';
@@ -35,7 +35,6 @@ export class HostRunner implements Runner, Consensus {
   #onConnected!: () => void;
   #leader: string | undefined;
   #term = 0;
-  #indexOffset = 0;
 
   constructor(parts: HostRunnerParts) {
     this.#parts = parts;
@@ -76,31 +75,11 @@ export class HostRunner implements Runner, Consensus {
   }
 
   apply(entries: readonly LogEntry[]): void {
-    const at = entries.findIndex(({ backup }) => backup !== undefined);
     for (const { index } of entries) this.#proposed.get(index)?.();
-    this.#deliver(at < 0 ? entries : entries.slice(0, at));
-    if (at < 0) return;
-    const { index, term, backup } = entries[at]!;
-    this.#call(() => {
-      const snapshot = {
-        index,
-        term,
-        bytes: backup!.bytes,
-        indexOffset: Math.max(this.#indexOffset, backup!.index - index),
-      };
-      this.#save(snapshot, index);
-      return this.#restore(snapshot);
-    });
-    this.apply(entries.slice(at + 1));
-  }
-
-  #deliver(entries: readonly LogEntry[]): void {
     const last = entries.at(-1);
     if (last === undefined) return;
     this.#call(async () => {
-      const given = entries.flatMap(({ index, term, data }) =>
-        data ? { index: index + this.#indexOffset, term, data } : [],
-      );
+      const given = entries.flatMap(({ index, term, data }) => (data ? { index, term, data } : []));
       if (given.length > 0) await this.#listener!.apply(given);
       this.applied = last.index;
       this.#term = last.term;
@@ -114,12 +93,11 @@ export class HostRunner implements Runner, Consensus {
     this.#call(() => this.#restore(snapshot));
   }
 
-  async #restore({ index, term, bytes, indexOffset = 0 }: StoredSnapshot): Promise<void> {
+  async #restore({ index, term, bytes }: StoredSnapshot): Promise<void> {
     await this.#synced();
     if (!this.stopped.aborted) await this.#listener!.restore(bytes);
     this.applied = index;
     this.#term = term;
-    this.#indexOffset = indexOffset;
   }
 
   #call(work: () => Promise<void>): void {
@@ -128,18 +106,9 @@ export class HostRunner implements Runner, Consensus {
   }
 
   propose(data: Uint8Array): Promise<number> {
-    return this.#append({ data });
-  }
-
-  async restore(bytes: Uint8Array, index: number): Promise<void> {
-    await this.#append({ data: undefined, backup: { bytes, index } });
-    await this.#calls.whenIdle();
-  }
-
-  #append(content: Pick<LogEntry, 'data' | 'backup'>): Promise<number> {
     return this.#asLeader((resolve) => {
-      const index = this.#parts.raft.propose({ proposal: 0, ...content });
-      this.#proposed.set(index, () => resolve(index + this.#indexOffset));
+      const index = this.#parts.raft.propose({ proposal: 0, data });
+      this.#proposed.set(index, () => resolve(index));
     });
   }
 
@@ -198,12 +167,11 @@ export class HostRunner implements Runner, Consensus {
       const { snapshot, ...position } = await this.#calls.run(async () => ({
         index: this.applied,
         term: this.#term,
-        indexOffset: this.#indexOffset,
         snapshot: await this.#listener!.snapshot(),
       }));
       const persisted = this.#sleep(this.#parts.random.between(1, CHUNK_MS)).then(() => readAll(snapshot.persist()));
       const bytes = await persisted.finally(() => snapshot.release());
-      this.#save({ ...position, bytes }, Math.max(position.index - KEPT_ENTRIES, upTo - position.indexOffset));
+      this.#save({ ...position, bytes }, Math.max(position.index - KEPT_ENTRIES, upTo));
       await this.#synced();
     });
   }

@@ -1,6 +1,6 @@
 import { messageOf, onAbort, platform } from '../../../core/facade.js';
-import type { ConsensusPlan } from '../../../fsm/host/consensus.js';
-import { RUNTIME, type Runtime } from '../../../fsm/host/runtime.js';
+import type { ConsensusPlan } from '../../../fsm/node/consensus.js';
+import { RUNTIME, type Runtime } from '../../../fsm/node/runtime.js';
 import { HostRunner } from './host-runner.js';
 import type { NodeParts } from './node-parts.js';
 import type { RaftNode } from './raft-node.js';
@@ -29,7 +29,7 @@ const { pause } = platform;
 
 /**
  * Nodes of `openNode` in a simulated Raft cluster. A run fails if a node cannot be opened, or reports an error that is
- * no warning: for example that it has halted, or has diverged from the leader. Not for production.
+ * no warning: for example that it has halted. Not for production.
  */
 export class SimulatedNodes<N extends AsyncDisposable> extends Simulation<HostRunner> {
   readonly #open: NodesOptions<N>['open'];
@@ -97,8 +97,9 @@ export class SimulatedNodes<N extends AsyncDisposable> extends Simulation<HostRu
     randomId: () => Array.from({ length: 32 }, () => this.random.between(0, 16).toString(16)).join(''),
   };
 
-  protected override until(time: number, isDone: () => boolean): Promise<boolean> {
-    return inVirtualTime(this.scheduler, this.random, () => super.until(time, isDone));
+  protected override async until(time: number, isDone: () => boolean): Promise<boolean> {
+    using _ = useVirtualTime(this.scheduler, this.random);
+    return await super.until(time, isDone);
   }
 
   protected override async step(until: number): Promise<boolean> {
@@ -130,7 +131,8 @@ export class SimulatedNodes<N extends AsyncDisposable> extends Simulation<HostRu
  *
  * const tables = { jobs: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
  * const commands = { add: commandOn(tables)(t.string, (tx, id) => void tx.jobs.put({ id })) };
- * const cluster = simulateNodes({ seed: 1, open: (options) => openNode({ tables, commands, ...options }) });
+ * const definitions = { tables, commands, stateHash: true };
+ * const cluster = simulateNodes({ seed: 1, open: (options) => openNode({ ...definitions, ...options }) });
  * for (let i = 0; i < 30; i++) {
  *   await cluster.run(100);
  *   cluster.node('n2')?.run('add', `job ${i}`).catch(() => 'refused, or unknown');
@@ -145,14 +147,10 @@ export function simulateNodes<N extends AsyncDisposable>(options: NodesOptions<N
 }
 
 /**
- * Runs `work` with the pauses and waits of all stores in virtual time. Snapshots, folders and effects use such waits,
- * and in real time they would make runs with the same seed differ.
+ * Puts the pauses and waits of all stores in virtual time, until the result is disposed. Snapshots, folders and effects
+ * use such waits, and in real time they would make runs with the same seed differ.
  */
-async function inVirtualTime<A>(
-  scheduler: VirtualTimeScheduler,
-  random: SeededRandom,
-  work: () => Promise<A>,
-): Promise<A> {
+export function useVirtualTime(scheduler: VirtualTimeScheduler, random: SeededRandom): Disposable {
   const real = { ...platform };
   const wait: typeof platform.wait = (ms, signal) =>
     new Promise((resolve) => {
@@ -172,9 +170,5 @@ async function inVirtualTime<A>(
     after: (ms, target, act) => scheduler.schedule(ms, () => act(target)),
   };
   Object.assign(platform, virtual);
-  try {
-    return await work();
-  } finally {
-    Object.assign(platform, real);
-  }
+  return { [Symbol.dispose]: () => void Object.assign(platform, real) };
 }

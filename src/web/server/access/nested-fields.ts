@@ -1,9 +1,10 @@
 // The rows of `topN` nest those of its source. It has no index, so no other `topN` can nest it in turn. A rule
 // names a nested field as `row.cost`.
 
-import type { Shape, TableDefinition } from '../../../core/facade.js';
+import type { TableDefinition } from '../../../core/facade.js';
 import type { Path } from '../../../query/facade.js';
 import { ruleError } from './rule-mistakes.js';
+import { fieldNames } from '../../../store/facade.js';
 
 /** The fields of a table that a user does not get. */
 export interface Hidden {
@@ -32,9 +33,4 @@ export function pathOf(table: string, { shape, nests }: TableDefinition, name: u
 
 export function startsWith(path: Path, start: Path): boolean {
   return start.every((name, i) => name === path[i]);
-}
-
-export function fieldNames(shape: Shape): readonly string[] {
-  if (shape.kind === 'union') return shape.branches.flatMap(fieldNames);
-  return shape.kind === 'record' ? shape.fields.map(({ name }) => name) : [];
 }

@@ -27,7 +27,8 @@ import { invalidOption } from '../limits.js';
 import type { AnyServeOptions } from '../options.js';
 import type { ServerParts } from '../route.js';
 import { checkFields } from './check-fields.js';
-import { fieldNames, NOTHING_HIDDEN, pathOf, type Hidden } from './nested-fields.js';
+import { fieldNames } from '../../../store/facade.js';
+import { NOTHING_HIDDEN, pathOf, type Hidden } from './nested-fields.js';
 import {
   invalidRule,
   refuseHiddenCopies,

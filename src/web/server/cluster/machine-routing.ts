@@ -1,4 +1,3 @@
-import { HALTED, type ReplicatedFsm } from '../../../fsm/replicated-fsm.js';
 import type { Reply } from '../http/exchange.js';
 import { LongAnswer } from '../http/output-reply.js';
 import { ProblemError } from '../http/problems.js';
@@ -22,11 +21,6 @@ export interface Outage {
   readonly cause?: Error;
 }
 
-export interface MachineRouting extends Pick<Routing, 'router' | 'readAs'> {
-  /** Ends the open requests if there is an outage. */
-  readonly checkOpenRequests: () => void;
-}
-
 export function halted(cause: Error): Outage {
   const detail = 'this node has halted: ask another one';
   const problem = new ProblemError(503, { code: 'LogRefused', reason: 'NodeHalted', detail, retryAfter: 1 });
@@ -34,19 +28,16 @@ export function halted(cause: Error): Outage {
 }
 
 /**
- * Serves the routes of a state machine only while it follows its log. During an outage, they answer 503 and their
- * streams end, so that clients go to another node rather than show a state that no longer changes.
- *
- * @param outageOfNode of the node that runs the machine, if there is one
+ * Serves the routes of a state machine or a node only while it follows its log. During an outage, they answer 503 and
+ * their streams end, so that clients go to another node rather than show a state that no longer changes.
  */
 export function machineRouting(
-  fsm: ReplicatedFsm,
+  outage: () => Outage | undefined,
   routes: readonly Route[],
   parts: ReadParts,
   { prefix }: AnyServeOptions,
-  outageOfNode?: () => Outage | undefined,
-): MachineRouting {
-  const gate = new Gate(() => outageOfNode?.() ?? (fsm[HALTED] && halted(fsm[HALTED])), parts.onError);
+): Pick<Routing, 'router' | 'readAs'> {
+  const gate = new Gate(outage, parts.onError);
   const guarded = routes.map((route): Route => ({ ...route, handle: (context) => gate.pass(route, context) }));
   return {
     router: new Router(guarded, prefix),
@@ -54,7 +45,6 @@ export function machineRouting(
       gate.check();
       return read(parts);
     }),
-    checkOpenRequests: () => gate.checkOpenRequests(),
   };
 }
 
@@ -87,7 +77,7 @@ class Gate {
     return reply;
   }
 
-  checkOpenRequests(): void {
+  #checkOpenRequests(): void {
     const problem = this.#problem();
     if (problem !== undefined) for (const context of this.#open) context.abort(problem);
   }
@@ -97,7 +87,7 @@ class Gate {
     this.#hasTimer = true;
     startBackgroundTimer(CHECK_MS, () => {
       this.#hasTimer = false;
-      this.checkOpenRequests();
+      this.#checkOpenRequests();
       this.#checkLater();
     });
   }

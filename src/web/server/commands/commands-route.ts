@@ -2,6 +2,7 @@ import type { AnyCommand } from '../../../features/commands/command-types.js';
 import { refuseRecordedSecrets } from '../../../features/commands/recorded-secrets.js';
 import { createRecorders } from '../../../store/facade.js';
 import { detached, platform, SESSIONS } from '../../../core/facade.js';
+import { NODE, type NodeInternals } from '../../../fsm/node/node-internals.js';
 import { ENCODE_CALL, type ReplicatedFsm } from '../../../fsm/replicated-fsm.js';
 import { tableOf } from '../access/policy.js';
 import type { Reply } from '../http/exchange.js';
@@ -19,6 +20,7 @@ import { describeCommands } from './describe-commands.js';
 import type { Executor } from './executor.js';
 import { machineExecutor } from './machine-executor.js';
 import { measure } from './measure.js';
+import { nodeExecutor } from './node-executor.js';
 import { askWriter } from './other-writer.js';
 import { OutcomeBound } from './outcome-bound.js';
 import { readRequest } from './read-request.js';
@@ -60,13 +62,11 @@ export function commandsRoute(served: object, parts: ReadParts, options: AnyServ
   const all = [...undoCommands(), ...own];
   const settings: JobSettings = {
     commands: byName([CONFIRMING, ...all]),
-    nextCommands: parts.next && byName(servedCommands(parts.next.commands)),
     retention: withDefaults('retention', options.retention ?? {}, RETENTION, Number.isSafeInteger),
-    // A node records a command when it applies the entry.
-    recorders: ENCODE_CALL in served ? undefined : recordersOf(all, options, parts),
+    // In a cluster, the leader records a command.
+    recorders: ENCODE_CALL in served || NODE in served ? undefined : recordersOf(all, options, parts),
     policy,
     filters: resultFilters(policy, options),
-    previousFilter: parts.previousFilter,
     trace: options.trace,
     onError,
   };
@@ -134,13 +134,15 @@ function recordersOf(
   return recorders;
 }
 
-/** The executor for a store or state machine. Undefined if that is read-only. */
+/** The executor for a store, a node or a state machine. Undefined if that is read-only. */
 function executorOf(
   served: object,
   commands: readonly ServedCommand[],
-  { propose }: AnyServeOptions,
+  options: AnyServeOptions,
   parts: Pick<ReadParts, 'store' | 'policy' | 'onError'>,
 ): Executor | undefined {
+  if (NODE in served) return nodeExecutor(served[NODE] as NodeInternals, parts, options);
+  const { propose } = options;
   const { onError } = parts;
   const nameFields = uniqueFieldNamer(parts.store, parts.policy);
   if (ENCODE_CALL in served)

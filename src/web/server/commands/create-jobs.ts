@@ -5,10 +5,9 @@ import type { Refusal } from '../../../features/sessions/outcomes.js';
 import type { WireCommand } from '../../protocol/commands.js';
 import { digestOf, fromWire } from '../../protocol/wire-values.js';
 import type { Policy } from '../access/policy.js';
-import { definitionsDiffer, releaseInactive } from '../http/problems.js';
+import { definitionsDiffer } from '../http/problems.js';
 import type { Limits } from '../limits.js';
 import type { AnyServeOptions, CommandRetention } from '../options.js';
-import type { ReadParts } from '../reads/read-parts.js';
 import type { ServedStore } from '../resources/store-states.js';
 import { CONFIRMING } from './built-in-commands.js';
 import type { CommandRequest } from './command-request.js';
@@ -32,13 +31,10 @@ type InputOrRefusal = CheckedInput & { readonly refusal?: Refusal };
 
 export interface JobSettings {
   readonly commands: ReadonlyMap<string, ServedCommand>;
-  /** The commands of the release that a node has yet to activate. */
-  readonly nextCommands: ReadonlyMap<string, ServedCommand> | undefined;
   readonly retention: CommandRetention;
   readonly recorders: ReadonlyMap<string, CommandRecorder> | undefined;
   readonly policy: Pick<Policy, 'fieldsToKeep'>;
   readonly filters: ResultFilters | undefined;
-  readonly previousFilter: ReadParts['previousFilter'];
   readonly trace: AnyServeOptions['trace'];
   readonly onError: (error: unknown) => void;
 }
@@ -66,8 +62,6 @@ export function* createJobs(
     request.context.check();
     const { name, version = 1 } = wire;
     const path = body.isSingle ? '' : commandPath(i);
-    const next = settings.nextCommands?.get(name);
-    if (next?.hasVersion(version) && !settings.commands.get(name)?.hasVersion(version)) throw releaseInactive(path);
     const command = findCommand(settings.commands, wire, path);
     const { values, bytes } = sizes[i]!;
     const unread = refusalUnread(wire, values, retentionMs, limits);
@@ -76,8 +70,6 @@ export function* createJobs(
     const digest = body.digests?.get(name) ?? command.digest;
     const isInputInvalid = unread === undefined && refusal?.path !== undefined;
     if (isInputInvalid && start !== undefined) request.noteInvalid(platform.elapsed() - start);
-    if (isInputInvalid && next?.hasVersion(version) && readInput(next, wire, settings).refusal === undefined)
-      throw releaseInactive(path);
     if (isInputInvalid && digest !== command.digest)
       throw definitionsDiffer(`the input of ${name}`, `${commandPath(i)}.input`);
     const after = body.commands[i - 1]?.id;
@@ -90,9 +82,8 @@ export function* createJobs(
     const call = hasHandler && hidden.length > 0 ? { ...sentCall, hidden } : sentCall;
     const record = settings.recorders?.get(command.name)?.record(idOfCall(call), user, input);
     const filter = settings.filters?.(user, store);
-    const previousFilter = settings.previousFilter?.(user);
     const older = version < command.version ? { version, input: sent } : undefined;
-    jobs.push({ command, input, older, inputBytes: bytes, call, record, filter, previousFilter, request });
+    jobs.push({ command, input, older, inputBytes: bytes, call, record, filter, request });
     yield;
   }
   return jobs;

@@ -1,5 +1,6 @@
+import type { CallWork } from '../../../features/commands/execute-call.js';
 import type { Call, CallResult } from '../../../features/commands/run-once.js';
-import type { Meta, Position, Tables, Transaction } from '../../../core/facade.js';
+import type { Position } from '../../../core/facade.js';
 import type { StoredRecording } from '../../../store/facade.js';
 import type { CommandRequest } from './command-request.js';
 import type { FilterResult } from './result-filter.js';
@@ -19,20 +20,11 @@ export interface Job {
   readonly record: StoredRecording | undefined;
   /** Undefined if results are sent as they are. */
   readonly filter: FilterResult | undefined;
-  /** The filter for a stored outcome, which may have the rows of the previous release. */
-  readonly previousFilter: FilterResult | undefined;
   readonly request: CommandRequest;
 }
 
 /** What a job does in its transaction. */
-export interface Work {
-  readonly run: (tx: Transaction<Tables>) => unknown;
-  /** Added to the `meta` of its batch, depending on the outcome. */
-  readonly acceptedMeta?: Meta;
-  readonly rejectedMeta?: Meta;
-  /** Replaces an error of the transaction before it becomes the outcome. */
-  readonly explain?: (error: unknown) => unknown;
-}
+export type Work = CallWork;
 
 export interface Executed {
   readonly result: CallResult;

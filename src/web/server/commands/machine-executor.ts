@@ -3,7 +3,6 @@ import { ENCODE_CALL, type ReplicatedFsm } from '../../../fsm/replicated-fsm.js'
 import { OLDER_EVENTS, SETTINGS } from '../../../fsm/setup.js';
 import type { Answer } from '../../../fsm/types.js';
 import { MemoirError } from '../../../core/facade.js';
-import { RebuildQueues } from '../../../store/facade.js';
 import { ProblemError } from '../http/problems.js';
 import type { Propose } from '../options.js';
 import { CONFIRMING, undoUnavailable } from './built-in-commands.js';
@@ -17,7 +16,7 @@ export function machineExecutor(
   onError: (error: unknown) => void,
   nameFields: NameFields,
 ): Execute {
-  const execute: Execute = async (job) => {
+  return async (job) => {
     const { command } = job;
     const data = encode(() => entryOf(fsm, job));
     let answer: Answer<unknown>;
@@ -29,8 +28,6 @@ export function machineExecutor(
       throw unknownOutcome().causedBy(error);
     }
     if (answer.status === 'skipped') onError(new MemoirError('EntryInvalid', answer.message, { offset: answer.index }));
-    if (answer.status === 'rejected' && answer.projection !== undefined)
-      throw new MemoirError('ProjectionStale', answer.message, { projection: answer.projection });
     if (answer.status === 'repeated' || answer.status === 'skipped' || answer.call === undefined)
       throw unknownOutcome();
     const { kind, refusal, violated, isUnexpected = false } = answer.call;
@@ -43,9 +40,6 @@ export function machineExecutor(
     const named = refusal && nameFields(refusal, violated, job.call.user);
     return { result: { kind, value, refusal: named }, position: { lineage: fsm.store.lineage, offset: answer.offset } };
   };
-  if (fsm.writeSets === undefined) return execute;
-  const queues = new RebuildQueues(fsm.writeSets.rebuilds.status);
-  return (job) => queues.run(job.request.context.userId, () => execute(job), job.request.context);
 }
 
 /**

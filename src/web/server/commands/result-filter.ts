@@ -1,10 +1,11 @@
 import { detached, isPlainObject, readStale } from '../../../core/facade.js';
+import { namesInAllReleases, STORE_PARTS } from '../../../store/facade.js';
 import type { User } from '../../../features/sessions/caller.js';
 import type { Refusal } from '../../../features/sessions/outcomes.js';
 import type { Path } from '../../../query/facade.js';
 import type { HiddenField, Policy, Row } from '../access/policy.js';
 import { withoutPath } from '../access/rights.js';
-import { formsOf, likeliestTables, type FindRows } from '../access/row-likeness.js';
+import { formsOf, likeliestTables, type FindRows, type RowForm } from '../access/row-likeness.js';
 import type { AnyServeOptions } from '../options.js';
 import type { ServedStore } from '../resources/store-states.js';
 
@@ -45,6 +46,41 @@ export function resultFilters(policy: Policy, options: AnyServeOptions): ResultF
 
   return (user, store) => (value, tx) => strip(value, user, finder(store, tx));
 }
+
+/**
+ * Filters for a result that another release of a cluster may have made. They remove the hidden fields under the
+ * names of all releases, and the fields that this release lacks, since the rules of the other one are not known.
+ */
+export function otherReleaseFilters(policy: Policy, options: AnyServeOptions): ResultFilters | undefined {
+  if (options.hideInResults === false) return undefined;
+  const ownForms = formsOf(policy.allTables);
+  return (user, store) => (value) => {
+    if (typeof value !== 'object') return value;
+    const { releases } = (store as unknown as HasReleases)[STORE_PARTS]().parts.settings;
+    const hidden = policy.hiddenFields(user).map(({ table, path }) => [table, path.join('.')] as const);
+    const tables = namesInAllReleases(releases, hidden).filter((one) => one.hidden.length > 0);
+    const others = tables.map(({ own, names, primaryKey, fields }): RowForm => {
+      const required = own === undefined ? fields : [];
+      return { table: own ?? `former ${names[0]}`, primaryKey, fields: new Set(fields), required };
+    });
+    const forms = [...ownForms, ...others];
+    const find = finder(store, undefined);
+    return withoutFields(value, (object) => {
+      const isHidden = (field: string): boolean =>
+        tables.some(
+          (one, i) =>
+            one.hidden.includes(field) && likeliestTables(object, field, forms, find).includes(others[i]!.table),
+        );
+      return Object.fromEntries(Object.entries(object).filter(([field]) => !isHidden(field)));
+    });
+  };
+}
+
+interface HasReleases {
+  [STORE_PARTS](): { readonly parts: { readonly settings: { readonly releases: Releases } } };
+}
+
+type Releases = Parameters<typeof namesInAllReleases>[0];
 
 /** Looks up a row both before the open transaction (in the store) and within it (in `tx`). */
 function finder(store: ServedStore, tx: object | undefined): FindRows {

@@ -101,8 +101,7 @@ function withoutPredecessor(job: Job): Job {
 /** Builds the outcome to send, filtered if needed: state machines store it whole, as does `hideInResults: false`. */
 function outcomeOf({ result, position, isFiltered }: Executed, job: Job): CommandOutcome {
   const { kind, value, refusal } = result;
-  const previous = kind === 'repeated' ? job.previousFilter : undefined;
-  const filter = previous === undefined ? job.filter : (data: unknown) => previous(job.filter?.(data) ?? data);
+  const { filter } = job;
   const outcome: CommandOutcome =
     refusal === undefined
       ? { status: 'accepted', position, value: filter === undefined || isFiltered ? value : filter(value) }

@@ -1,22 +1,12 @@
 // Runs `memoir.undo` and `memoir.redo` on a store.
 //
-// 1. They run through `runOnce` like any command, so each takes at most one step from its stack.
-// 2. `canUndo` runs first, in the same transaction, so a user without the right learns nothing about the rows.
-// 3. A rejection drops its step, so that the next undo reaches the step below.
-// 4. A conflict tells the caller only the name of the caller's own command.
-// 5. Reading the log is a job of the scheduler, so a user has one such read at a time, and users take turns.
+// - They run through `runOnce` like any command, so each takes at most one step from its stack.
+// - Reading the log is a job of the scheduler, so a user has one such read at a time, and users take turns.
 
-import type { AnyUndoOptions, UndoneCommand } from '../../../features/commands/command-types.js';
-import { isRefusedWrite, Rejection } from '../../../features/commands/rejection.js';
-import { checkStep, MemoirError, settled, type Steps, type Tables, type Transaction } from '../../../core/facade.js';
-import {
-  COMMAND_STACKS,
-  internalsOf,
-  type CommandStacks,
-  type StackTop,
-  type UndoStep,
-} from '../../../store/facade.js';
-import { UNDO, type UndoInput, type UndoResult } from '../../protocol/undo.js';
+import type { AnyUndoOptions } from '../../../features/commands/command-types.js';
+import { MemoirError, settled, type Steps } from '../../../core/facade.js';
+import { COMMAND_STACKS, internalsOf, undoWork, type CommandStacks, type UndoRequest } from '../../../store/facade.js';
+import { UNDO, type UndoInput } from '../../protocol/undo.js';
 import type { Executed, Job, Work } from './executor.js';
 import type { ServedCommand } from './served-command.js';
 import type { StoreExecutor } from './store-executor.js';
@@ -77,56 +67,11 @@ export class UndoExecutor {
   }
 
   *#takeTurn(job: Job, begin: (work: Work) => void, started: Promise<Started>): Steps<Started> {
-    const read = this.#stacks.top(String(job.call.user.id), job.command.stack!, (job.input as UndoInput)?.id);
-    begin(yield* settled(read.then((top) => this.#workOf(job, top), failingWork)));
+    begin(yield* settled(undoWork(this.#stacks, this.#options, undoRequestOf(job))));
     return yield* settled(started);
   }
-
-  #workOf(job: Job, top: StackTop): Work {
-    const { step } = top;
-    const run = (tx: Transaction<Tables>): UndoResult => {
-      top.confirm();
-      return step === undefined ? null : this.#undo(tx, job, step);
-    };
-    if (step === undefined) return { run };
-    const { command, undoneMeta, skippedMeta } = step;
-    return { run, acceptedMeta: undoneMeta, rejectedMeta: skippedMeta, explain: (error) => explain(error, command) };
-  }
-
-  #undo(tx: Transaction<Tables>, { command: { stack }, call: { user } }: Job, step: UndoStep): UndoResult {
-    const { command } = step;
-    const { canUndo, compensate } = this.#options.get(command)!;
-    const withKind = (undone: object) => ({ ...undone, kind: stack }) as UndoneCommand<Tables>;
-    step.undo(tx, {
-      check(undone) {
-        if (canUndo(tx, user, withKind(undone)) === true) return;
-        throw new Rejection('UndoNotAllowed', `canUndo of ${command} has not returned true`, { command });
-      },
-      compensate: compensate && ((undone) => checkCompensated(tx, compensate(tx, user, withKind(undone)))),
-    });
-    return { command };
-  }
 }
 
-/** Work that rethrows an error from reading the log, so that the executor treats it like an error of a handler. */
-function failingWork(error: unknown): Work {
-  const run = (): never => {
-    throw error;
-  };
-  return { run, explain };
-}
-
-function checkCompensated(tx: object, result: unknown): void {
-  checkStep(tx, 'compensate', result);
-  if (!(result instanceof Promise)) return;
-  // Avoid an unhandled rejection: the async function will fail, because its transaction has ended by then.
-  result.catch(() => undefined);
-  throw new MemoirError('AsyncBody', 'compensate must be synchronous, but returned a promise');
-}
-
-function explain(error: unknown, command?: string): unknown {
-  if (isRefusedWrite(error)) return new Rejection('Conflict', 'later writes are in the way', command && { command });
-  // Reject the undo instead of waiting for a newer release: after a rollback, that would block the client's queue.
-  if (error instanceof MemoirError && error.reason === 'ReleaseTooOld') return new Rejection(error.code, error.message);
-  return error;
+export function undoRequestOf({ call, command, input }: Job): UndoRequest {
+  return { user: call.user, stack: command.stack!, id: (input as UndoInput)?.id };
 }

@@ -94,12 +94,6 @@ export function definitionsDiffer(what: string, path = what): ProblemError {
   return new ProblemError(409, { code: 'SchemaIncompatible', reason: 'DefinitionsDiffer', detail, path });
 }
 
-/** The error for a request that needs the cluster's next release. The client still sends its earlier commands. */
-export function releaseInactive(path: string): ProblemError {
-  const detail = 'the release that the request needs is not active yet: send it again';
-  return new ProblemError(503, { code: 'SchemaIncompatible', reason: 'ClientTooNew', detail, path, retryAfter: 1 });
-}
-
 /** The error that ends a stream whose unsent data may contain erased values. */
 export function erasedError(): ProblemError {
   const detail = 'values were erased while a message was being sent: resume the stream';

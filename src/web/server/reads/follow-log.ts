@@ -102,8 +102,8 @@ export class LogStream implements Watcher, AsyncIterable<Chunk> {
   }
 
   /**
-   * The newest position from which the client can resume. Skips a last unread batch that has nothing to show, such as
-   * the one that activates a release, because the history of a node without a folder begins after that batch.
+   * The newest position from which the client can resume. Skips a last unread batch that has nothing to show, because
+   * the history of a state machine that restores a snapshot begins after that batch.
    */
   lastPosition(): Position {
     const { store, policy } = this.#parts;

@@ -1,7 +1,7 @@
 import type { Position } from '../../../core/facade.js';
 import { internalsOf, SETUP } from '../../../store/facade.js';
 import type { Policy } from '../access/policy.js';
-import { badRequest, releaseInactive } from '../http/problems.js';
+import { badRequest } from '../http/problems.js';
 import { refTo, type Schemas } from '../openapi/json-schema.js';
 import type { RequestContext } from '../request-context.js';
 import type { JsonObject, Route } from '../route.js';
@@ -65,7 +65,6 @@ export function eventsRoute(parts: ReadParts): Route {
 function logRoute(parts: ReadParts, contents: Contents): Route {
   const { name, filter, namesOf, createWriter } = contents;
   const names = namesOf(parts.policy);
-  const nextNames = parts.next === undefined ? [] : namesOf(parts.next.policy);
   const watch = new LogWatch(parts.store);
   return {
     method: 'GET',
@@ -74,7 +73,6 @@ function logRoute(parts: ReadParts, contents: Contents): Route {
       const asked = context.query.getAll(filter);
       const unknown = asked.find((one) => !names.includes(one));
       if (unknown !== undefined) {
-        if (nextNames.includes(unknown)) throw releaseInactive(filter);
         if (filter === 'table') parts.policy.noteRefused(unknown);
         throw badRequest(filter, `${unknown} is unknown`);
       }

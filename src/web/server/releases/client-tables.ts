@@ -22,9 +22,7 @@ export class ClientTables {
   readonly versions: Readonly<Record<string, number>>;
   /** The translation of each table, by the client's name. */
   readonly #tables = new Map<string, TableTranslation>();
-  /**
-   * The client's table names that are ambiguous, were served before but not here, or exist only in the next release.
-   */
+  /** The client's table names that are ambiguous, or that were served before but are not served here. */
   readonly #lost: ReadonlySet<string>;
   readonly #policy: Policy;
   #catalog: ClientCatalog | undefined;
@@ -34,7 +32,7 @@ export class ClientTables {
     return json === undefined ? undefined : new ClientTables(readTables(json), parts);
   }
 
-  private constructor(given: ReadonlyMap<string, WireTable>, { definitions: served, policy, next }: ReadParts) {
+  private constructor(given: ReadonlyMap<string, WireTable>, { definitions: served, policy }: ReadParts) {
     const { serverNames, ambiguous } = matchTables(given, served);
     const matches = Array.from(serverNames, ([name, ofServer]) => ({
       name,
@@ -50,9 +48,7 @@ export class ClientTables {
     for (const [name, own] of served)
       if (!matched.has(name) && !given.has(name))
         this.#tables.set(name, new TableTranslation(name, { digest: own.digest }, own));
-    const lacking = [...given].filter(
-      ([name, { version }]) => !serverNames.has(name) && (version !== undefined || next?.policy.tables.has(name)),
-    );
+    const lacking = [...given].filter(([name, { version }]) => !serverNames.has(name) && version !== undefined);
     this.#lost = new Set([...ambiguous, ...lacking.map(([name]) => name)]);
     this.#policy = policy;
   }

@@ -12,9 +12,9 @@ it('refuses a rolling upgrade from 0.13, and lets the node return to 0.13 under 
   const writers = new Writers(cluster);
   await writers.during(async () => {
     expect(await cluster.stop('a', 'SIGTERM')).toBe(0);
-    await expect(cluster.start('a', [1], NEW)).rejects.toThrow('runs memoir 0.13 or earlier');
+    await expect(cluster.start('a', 1, NEW)).rejects.toThrow('runs memoir 0.13 or earlier');
   });
-  await writers.during(() => cluster.start('a', [1], OLD));
+  await writers.during(() => cluster.start('a', 1, OLD));
   await writers.during(() => cluster.elect('a'));
   await writers.stop();
 

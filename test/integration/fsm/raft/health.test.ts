@@ -1,12 +1,8 @@
-import { spawnSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 
 import { beforeAll, expect, it } from 'vitest';
 
 import { certificate } from '../../../support/network/certificate.js';
-import { buildProgram } from '../../../support/processes/build-program.js';
 import {
   buildRaftd,
   leaderOf,
@@ -60,16 +56,3 @@ it('explains failing handshakes, which a renewal ends without a restart', async 
   await (await leaderOf([a, refused])).raft.remove('b');
   await untilProblem(refused, /was removed/);
 });
-
-it('names a command that kills the process at every start, and starts once it is rejected', async () => {
-  const options = { ...(await raftNodes()).optionsOf('a'), bootstrap: true, electionMs: 50 };
-  const program = [await buildProgram('test/support/processes/crashing-node.ts'), JSON.stringify(options)];
-  const run = (step: string, rejected = '') => {
-    const env = { ...process.env, MEMOIR_REJECT_ENTRIES: rejected };
-    return spawnSync(process.execPath, [...program, step], { env, encoding: 'utf8', timeout: 30_000 });
-  };
-  for (const step of ['submit', 'restart']) expect(run(step)).toMatchObject({ signal: 'SIGKILL', stdout: '' });
-  const [, setting] = /command "die".*MEMOIR_REJECT_ENTRIES=(\S+)/.exec(run('restart').stdout)!;
-  expect(run('restart', setting)).toMatchObject({ status: 0, stdout: '' });
-  expect(existsSync(join(options.dir, 'applying'))).toBe(false);
-}, 120_000);

@@ -20,6 +20,7 @@ import {
 } from '../../../compatibility/golden/generators/releases/killed-cluster.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { root } from '../../../support/repository/repository.js';
+import { withoutPrevious } from '../../../support/state-machines/old-clusters.js';
 import { buildRaftd, until } from '../../../support/state-machines/raft-nodes.js';
 
 const golden = join(root, 'test/compatibility/golden/killed-cluster-1f6edc7');
@@ -80,7 +81,8 @@ async function start({ members = MEMBERS, lost }: Start) {
   async function open(id: MemberId) {
     const raft = { id, dir: join(folder, id, 'raft'), address: ADDRESSES[id], bootstrap: ADDRESSES, onLog() {} };
     const node = await openNode({
-      ...secondRelease,
+      ...withoutPrevious(secondRelease),
+      stateHash: true,
       consensus: hashicorpRaft(raft),
       log: fileLog({ dir: join(folder, id, 'store'), isCopy: false }),
       environment: 'golden',
@@ -134,7 +136,7 @@ async function expectIdsRemembered(node: Node): Promise<void> {
   await expect(rejected).rejects.toMatchObject({ code: 'Taken' });
 }
 
-/** The leader delivers each job after the position of `broker`, up to the newest one, once. */
+/** One node delivers each job after the position of `broker`, up to the newest one, once. */
 async function expectSubscriptionContinued(nodes: readonly Node[], newest: string): Promise<void> {
   const delivered: string[] = [];
   for (const { store } of nodes)

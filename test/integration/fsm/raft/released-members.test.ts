@@ -10,6 +10,7 @@ import { hashicorpRaft } from '../../../../src/entries/raft.js';
 import { recoverRaft } from '../../../../src/fsm/raft/recover.js';
 import { firstRelease, rowsOf } from '../../../compatibility/golden/generators/releases/member.js';
 import { root } from '../../../support/repository/repository.js';
+import { lastOldOffset } from '../../../support/state-machines/old-clusters.js';
 import { buildRaftd, raftNodes, until, type Id } from '../../../support/state-machines/raft-nodes.js';
 
 interface Recorded {
@@ -19,7 +20,8 @@ interface Recorded {
 }
 
 const patiently = { timeoutMs: 40_000 };
-const upgraded = { ...firstRelease, release: 2, previous: firstRelease, activation: 'manual' } as const;
+// The hash covers the remembered ids, of which the old nodes had one.
+const upgraded = { ...firstRelease, stateHash: true, idWindow: 1 } as const;
 
 beforeAll(buildRaftd, 120_000);
 
@@ -43,24 +45,25 @@ describe.each([
       log: fileLog({ dir: join(folder, id, 'store'), isCopy: false }),
       onError: (error: unknown) => void errors.push(error),
     });
-    return { raft, errors, placeOf, open: (id: Id) => openNode({ ...upgraded, ...placeOf(id) }) };
+    return { raft, errors, open: (id: Id) => openNode({ ...upgraded, ...placeOf(id) }) };
   }
 
   type Node = Awaited<ReturnType<Awaited<ReturnType<typeof copy>>['open']>>;
-  const stateOf = (node: Node) =>
-    node.previous!.read((db) => ({ lineage: node.store.lineage, rows: rowsOf(db), hash: node.stateHash() }), patiently);
+  async function stateOf(node: Node) {
+    const rows = await node.read(rowsOf, patiently);
+    await node.waitForRelease();
+    return { lineage: node.store.lineage, rows, hash: node.store.stateHash(await lastOldOffset(node)) };
+  }
 
   it.each([
     ['all files', []],
     ["Raft's snapshot and entries", ['store']],
     ["Raft's entries alone", ['store', 'raft/snapshots']],
-  ])('give the recorded state from %s, activate a new release, and let a node join', async (_files, missing) => {
+  ])('give the recorded state from %s, follow the current rules, and let a node join', async (_files, missing) => {
     const { open, errors } = await copy(missing);
     await using a = await open('a');
     expect(await stateOf(a)).toEqual(recorded);
 
-    await a.activate(patiently);
-    expect(await a.read(rowsOf, patiently)).toEqual(recorded.rows);
     await expect(a.run('disown', 'b', patiently)).rejects.toThrow('undefined');
     await using b = await open('b');
     await b.waitForRelease();
@@ -74,18 +77,11 @@ describe.each([
     for (const error of errors) expect(error).toMatchObject({ reason: 'HistoryIncomplete' });
   });
 
-  it('are refused without `previous`, and open afterwards', async () => {
-    const { open, placeOf } = await copy();
-    await expect(openNode({ ...firstRelease, ...placeOf('a') })).rejects.toMatchObject({ code: 'SchemaIncompatible' });
-    await using node = await open('a');
-    expect(await stateOf(node)).toEqual(recorded);
-  });
-
   it('are recovered as a new cluster', async () => {
     const { open, raft } = await copy();
     const { clusterId } = await recoverRaft({ dir: raft });
     await using node = await open('a');
-    expect(await stateOf(node)).toEqual(recorded);
+    expect(await node.read(rowsOf, patiently)).toEqual(recorded.rows);
     expect(await node.consensus.status()).toMatchObject({ clusterId });
   });
 });

@@ -4,7 +4,7 @@ import { gunzipSync } from 'node:zlib';
 
 import { beforeAll, expect, it } from 'vitest';
 
-import { openNode, type ConsensusPlan, type Entry } from '../../../../src/entries/fsm.js';
+import { openNode } from '../../../../src/entries/fsm.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { hashicorpRaft } from '../../../../src/entries/raft.js';
 import { definitions } from '../../../compatibility/golden/generators/nodes/raft.js';
@@ -16,7 +16,7 @@ const patiently = { timeoutMs: 40_000 };
 
 beforeAll(buildRaftd, 120_000);
 
-it("opens Raft's folder of 0.4 with the same hashes, and lets another node join", async () => {
+it("opens Raft's folder of 0.4 with the same hash, and lets another node join", async () => {
   const { folder, addresses, optionsOf } = await raftNodes();
   const { dir } = optionsOf('a');
   cpSync(join(GOLDEN, 'snapshots'), join(dir, 'snapshots'), { recursive: true });
@@ -24,31 +24,20 @@ it("opens Raft's folder of 0.4 with the same hashes, and lets another node join"
   const hashes = JSON.parse(readFileSync(join(GOLDEN, 'hashes.json'), 'utf8')) as Record<number, string>;
   const errors: unknown[] = [];
   const raftOf = (id: Id) => hashicorpRaft({ ...optionsOf(id), join: [addresses.a], onLog: () => undefined });
-  const open = (id: Id, consensus: ConsensusPlan) => {
+  const { lineage, ...release } = definitions;
+  const open = (id: Id) => {
     const log = fileLog({ dir: join(folder, `${id}-store`) });
-    return openNode({ ...definitions, consensus, log, onError: (error) => errors.push(error) });
+    // The hash covers the remembered ids, of which a machine has one.
+    const hashed = { stateHash: true, idWindow: 1 };
+    return openNode({ ...release, ...hashed, consensus: raftOf(id), log, onError: (error) => errors.push(error) });
   };
 
-  // The first activation follows at once, and a node has no hashes from before it.
-  const seen: Record<number, string> = {};
-  const opened = open('a', {
-    start(listener) {
-      async function apply(entries: readonly Entry[]): Promise<void> {
-        const node = await opened;
-        for (const entry of entries) {
-          seen[node.appliedIndex] = node.stateHash();
-          await listener.apply([entry]);
-        }
-      }
-      return raftOf('a').start({ ...listener, apply });
-    },
-  });
-  await using a = await opened;
-  expect((await a.run('add', 'g', patiently)).value).toBe(7);
-  expect(seen).toMatchObject(hashes);
-  expect(a.store.lineage).toBe(definitions.lineage);
+  await using a = await open('a');
+  const added = await a.run('add', 'g', patiently);
+  expect([added.value, added.index > 10, a.store.lineage]).toEqual([7, true, lineage]);
+  expect(a.stateHash(10)).toBe(hashes[10]);
 
-  await using b = await open('b', raftOf('b'));
+  await using b = await open('b');
   const { value, index } = await b.run('add', 'h', patiently);
   await a.waitFor(index);
   expect([value, b.stateHash(index)]).toEqual([8, a.stateHash(index)]);

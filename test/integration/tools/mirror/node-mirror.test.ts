@@ -2,21 +2,26 @@ import { describe, expect, it } from 'vitest';
 
 import { mirror } from '../../../../src/entries/mirror.js';
 import { openSqliteFile } from '../../../support/mirror/sqlite-file.js';
-import { fakeNode } from '../../../support/state-machines/replaced-machines.js';
+import { testCluster, v1, v2 } from '../../../support/state-machines/nodes.js';
 
 describe('a mirror of the store of a node', () => {
-  it('goes on after an activation, with the columns of the next release', async () => {
-    const node = fakeNode();
+  it('has the columns of its release during a deploy, and goes on after it', async () => {
+    const { open } = testCluster({ hasFolders: true });
+    const old = await open('n1', { ...v1, environment: 'test' });
+    await old.run('add', { id: 'a', name: 'web' });
+    const next = { ...v2, environment: 'test' };
+    const node = await open('n2', next);
     const sqlite = openSqliteFile();
-    await using copy = mirror(node.store, { sqlite, tables: ['tasks'] });
-    node.run('task', 'a');
+    await using copy = mirror(node.store, { sqlite, tables: ['jobs'] });
+    await node.read(() => undefined);
     await copy.sync();
-    await node.activate();
-    node.run('task', 'b');
+    await old.close();
+    await open('n1', next);
+    await node.run('add', { id: 'b', name: 'mail', urgent: true });
     await copy.sync();
-    expect(sqlite.prepare('select id, owner from tasks').all()).toEqual([
-      { id: 'a', owner: null },
-      { id: 'b', owner: null },
+    expect(sqlite.prepare('select id, urgent from jobs').all()).toEqual([
+      { id: 'a', urgent: 0n },
+      { id: 'b', urgent: 1n },
     ]);
   });
 });

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { dirname, join } from 'node:path';
 
 import type { NodeStatus } from 'memoir/fsm';
-import { expect, onTestFinished } from 'vitest';
+import { expect, onTestFailed, onTestFinished } from 'vitest';
 
 import { freePorts } from '../../../support/databases/database-cluster.js';
 import { folderIn } from '../../../support/folders/temporary-folders.js';
@@ -41,7 +41,10 @@ export class Container {
     this.#project = project;
     this.#ports = ports;
     this.volume = folderIn(dirname(project));
-    onTestFinished(() => void this.#child?.kill('SIGKILL'));
+    onTestFinished(() => {
+      if (this.#child?.exitCode === null && this.#child.signalCode === null) this.signal('SIGKILL');
+    });
+    onTestFailed(() => console.error(this.stderr.slice(-3000)));
   }
 
   start({ command, cwd, env: ofImage }: Image, spec: ContainerSpec): void {
@@ -51,7 +54,12 @@ export class Container {
     const { PATH, NODE_COMPILE_CACHE } = process.env;
     const env = { PATH, NODE_COMPILE_CACHE, ...ofImage, ...Object.fromEntries(own), ...listening };
     this.#spec = spec;
-    this.#child = spawn(command[0]!, command.slice(1), { cwd, env, stdio: ['ignore', 'ignore', 'pipe'] });
+    this.#child = spawn(command[0]!, command.slice(1), {
+      cwd,
+      env,
+      stdio: ['ignore', 'ignore', 'pipe'],
+      detached: true,
+    });
     this.#child.stderr!.on('data', (text) => (this.stderr += text));
   }
 
@@ -71,6 +79,18 @@ export class Container {
     await Promise.allSettled(this.#requests);
     expect(this.#child!.kill(), this.stderr).toBe(true);
     expect(await once(this.#child!, 'exit'), this.stderr).toEqual([0, null]);
+  }
+
+  /** Kills the node and its raftd, as a power failure would. */
+  async crash(): Promise<void> {
+    this.isServing = false;
+    this.signal('SIGKILL');
+    await once(this.#child!, 'exit');
+  }
+
+  /** Signals the node and its raftd. */
+  signal(signal: NodeJS.Signals): void {
+    process.kill(-this.#child!.pid!, signal);
   }
 
   admin(path: string): Promise<Response> {

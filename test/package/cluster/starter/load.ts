@@ -22,7 +22,21 @@ export function sorted(tasks: readonly Task[]): Task[] {
   return tasks.toSorted((a, b) => (a.id < b.id ? -1 : 1));
 }
 
-/** Adds tasks through the ready nodes. A 503 asks for the same command again; any other error is a failure. */
+/** Answers 503, as a proxy would, if there is no node or the node has crashed. */
+async function send(node: Container | undefined, command: object) {
+  const unavailable = { status: 503, body: {} as Record<string, unknown> };
+  try {
+    return (await node?.post('/commands', command)) ?? unavailable;
+  } catch (error) {
+    if (node!.isServing) throw error;
+    return unavailable;
+  }
+}
+
+/**
+ * Adds tasks through the ready nodes. A 503 asks for the same command again, as does a crash. Any other error is a
+ * failure.
+ */
 export class Load {
   readonly added: Task[] = [];
   readonly #failures: unknown[] = [];
@@ -63,7 +77,7 @@ export class Load {
     const deadline = AbortSignal.timeout(COMMAND_MS_MAX);
     for (;;) {
       const serving = this.#containers.filter(({ isServing }) => isServing);
-      const { status, body } = await serving[this.#requests++ % serving.length]!.post('/commands', command);
+      const { status, body } = await send(serving[this.#requests++ % serving.length], command);
       if (status === 200) return void this.added.push(body['value'] as Task);
       if (status !== 503 || deadline.aborted) throw new Error(`${status}: ${JSON.stringify(body)}`);
       await setTimeout(50);

@@ -47,7 +47,7 @@ export async function createProject(dir: string): Promise<void> {
   rmSync(tarball);
 }
 
-/** Runs the README's commands that create a release, the certificates and the secrets. */
+/** Runs the README's commands that create the certificates and the secrets. */
 export async function prepareDeploy(project: string): Promise<void> {
   const [, firstDeploy] = /## Deploy.*?```sh(.*?)```/s.exec(readFileSync(join(project, 'server/README.md'), 'utf8'))!;
   await shell(`set -e; ${firstDeploy!.replace('certificates', 'certificates 127.0.0.1 db.example')}`, project);

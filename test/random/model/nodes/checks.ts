@@ -78,6 +78,7 @@ export async function checkEnd(world: World): Promise<void> {
     expect(node.store.now().sums.get('all')?.n, 'the projection').toBe(sum);
     const { first, n } = node.store.now().recent.getOrThrow('all');
     expect(first + n, 'the pipeline').toBe(journal.length);
+    expect(node.store.now().positions.size, 'the table of the upgrade').toBe(journal.length);
     expect(node.status()).toMatchObject({ state: 'running' });
     await world.finish('reads of the past', checkPast(node, model, journal));
   }
@@ -112,7 +113,8 @@ async function checkPast(node: AppNode, model: Model, journal: readonly Line[]):
   const { store } = node;
   for (const [position, call] of model.callsIn(journal).entries()) {
     if (position % 7 !== 0 || call.offset === undefined || call.offset < store.retainedFrom) continue;
-    expect(node.offsetOf(call.index!), 'the offset of an index').toBe(call.offset);
+    // A restore changes the distance between indexes and offsets.
+    if (model.calls.includes(call)) expect(node.offsetOf(call.index!), 'the offset of an index').toBe(call.offset);
     const past = journal.slice(0, position + 1);
     const counts = model.countsAfter(past);
     const found = await readAt(store, call.offset, (db: View) => {

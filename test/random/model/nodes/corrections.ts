@@ -1,4 +1,4 @@
-// The life of a cluster whose leader prepares batches and erases, under load and with injected faults.
+// The life of a cluster whose leader undoes, merges and erases, under load and with injected faults.
 import { expect } from 'vitest';
 
 import type { MemoirError } from '../../../../src/entries/index.js';
@@ -16,7 +16,7 @@ export async function liveWithCorrections(seed: number): Promise<number> {
   const { random } = world;
   await world.pass(1000);
   const [live, late] = [world.addLedger(), world.addLedger()];
-  for (const release of [2, 3, 4]) await upgrade(world, release, { hasDuplicates: false });
+  for (const release of [2, 3, 4]) await upgrade(world, release);
   /** By user, whether the correction has deleted the row. An unknown outcome is left out. */
   const deleted = new Map<string, boolean>();
   for (let i = 0; i < CORRECTIONS; i++) await correct(world, `before${i}`, deleted);
@@ -24,9 +24,12 @@ export async function liveWithCorrections(seed: number): Promise<number> {
   late.isPaused = true;
   await eraseUsers(world, 'first');
   if (world.keepsHistory) {
-    await upgrade(world, 5, { hasDuplicates: false });
-    await world.until('the rebuild', () => world.all((node) => node.status().rebuilds === undefined));
-    expect(await world.insist('a read', (node) => node.read((db) => db.recent.get('all')?.first))).toBe(0);
+    await upgrade(world, 5);
+    const first = await world.insist('the rebuild', async (node) => {
+      await node.waitForRebuilds();
+      return await node.read((db) => db.recent.get('all')?.first);
+    });
+    expect(first).toBe(0);
   }
   await random.pick([reboot, loseFolder, replaceNode])(world);
   for (let i = 0; i < CORRECTIONS; i++) await correct(world, `after${i}`, deleted);

@@ -4,6 +4,7 @@ import { toCloudEvents } from '../../../../src/entries/formats.js';
 import type { MemoirError } from '../../../../src/entries/index.js';
 import type { AnyMessage } from '../../../../src/features/subscriptions/subscription-types.js';
 import type { AppNode } from './releases.js';
+import { isUnfit } from './server.js';
 
 /** Stores each event once, together with its position, from whichever node it is connected to. */
 export class Ledger {
@@ -27,7 +28,7 @@ export class Ledger {
     const messages = node.store.changes({ events: ['Rang'], from: 1, after: this.#position, progressEvery: 1 });
     this.#subscription = (messages as Observable<unknown> as Observable<AnyMessage>).subscribe({
       next: (message) => this.#store(message),
-      error: (error: MemoirError) => error.code === 'StoreClosed' || this.#fail(error),
+      error: (error: MemoirError) => error.code === 'StoreClosed' || isUnfit(error) || this.#fail(error),
     });
   }
 

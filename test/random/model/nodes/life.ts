@@ -2,6 +2,7 @@
 import { expect } from 'vitest';
 
 import type { LogPlan } from '../../../../src/core/facade.js';
+import type { Rejection } from '../../../../src/entries/commands.js';
 import { changeConsumer } from '../../../../src/entries/control.js';
 import type { MemoirError } from '../../../../src/entries/index.js';
 import { checkClosing, checkEnd, checkLineage, checkSomePast, journalIn } from './checks.js';
@@ -24,8 +25,6 @@ export interface Life {
   readonly answered: number;
   /** Whether a node has given up a copy of the history. */
   readonly hasGivenUp: boolean;
-  /** Whether a node has activated a release in place. */
-  readonly hasContinued: boolean;
 }
 
 /** @throws (rejects) if a check fails */
@@ -39,19 +38,18 @@ export async function live(seed: number): Promise<Life> {
   };
   await world.pass(1500);
   await mishap();
-  await upgrade(world, 2, { hasDuplicates: random.bool(0.5) });
+  await (random.bool(0.5) ? upgradeWithDuplicates(world) : upgrade(world, 2));
   await mishap();
   const early = await takeBackup(world);
-  await upgrade(world, 3, { hasDuplicates: false });
+  await upgrade(world, 3);
   await mishap();
+  const restoresLast = random.bool(0.5);
+  if (restoresLast) await upgrade(world, 4);
   if (random.bool(0.6)) {
     const hasFolder = world.keepsHistory && random.bool(0.6);
-    const backup = hasFolder ? await backUpFolder(world) : random.pick([early, await takeBackup(world)]);
-    // The warning that the leader activates release 3 again.
-    if (backup === early) world.injected.add('ReleaseDiffers');
-    await restore(world, backup);
+    await restore(world, hasFolder ? await backUpFolder(world) : random.pick([early, await takeBackup(world)]));
   }
-  await upgrade(world, 4, { hasDuplicates: false });
+  if (!restoresLast) await upgrade(world, 4);
   await mishap();
   await checkEnd(world);
   const hash = world.nodes[0]!.stateHash();
@@ -61,58 +59,81 @@ export async function live(seed: number): Promise<Life> {
     hash,
     answered: calls.filter(({ outcome }) => outcome === 'answered').length,
     hasGivenUp: world.hasGivenUp,
-    hasContinued: [...world.servers.values()].some(({ hasContinued }) => hasContinued),
   };
 }
 
 /** Closes a node or kills it, and starts another program. */
-export async function deploy(world: World, name: string, releases: readonly number[]): Promise<void> {
+async function deploy(world: World, name: string, release: number): Promise<void> {
   const { cluster, random } = world;
   const node = cluster.node(name);
   if (node !== undefined && random.bool(0.7)) await world.finish('a closed node', node.close());
   cluster.crash(name);
-  world.servers.get(name)!.releases = releases;
+  world.servers.get(name)!.release = release;
   await cluster.restart(name);
   await world.pass(random.below(800));
 }
 
-export async function upgrade(
-  world: World,
-  release: number,
-  { hasDuplicates }: { hasDuplicates: boolean },
-): Promise<void> {
+/** Restarts the nodes one by one. Sometimes it first upgrades all but one, and rolls them back. */
+export async function upgrade(world: World, release: number): Promise<void> {
   const { cluster, random } = world;
-  if (hasDuplicates) {
-    for (const id of ['ada', 'bob']) await world.insist('a user', (node) => node.run('register', { id, email: 'a@b' }));
-    world.injected.add('ReleaseInactive');
-  }
-  const [first, ...others] = cluster.names as [string, ...string[]];
-  if (random.bool(0.5)) {
-    const before = world.servers.get(first)!.releases;
-    await deploy(world, first, [release - 1, release]);
-    await deploy(world, first, before);
-  }
-  for (const name of [...others, first]) await deploy(world, name, [release - 1, release]);
-  if (hasDuplicates) {
-    await world.until('a failed trial', () => world.reported.some(({ reason }) => reason === 'ReleaseInactive'));
-    await world.until('a visible failure', () => world.all((node) => node.status().activation?.state === 'failed'));
-    expect(world.nodes.filter((node) => node.status().release === release)).toEqual([]);
-    await deploy(world, first, [release - 1]);
-    await deploy(world, first, [release - 1, release]);
-    await world.insist('a deleted user', (node) => node.run('unregister', 'bob'));
-    await world.insist('an activation', (node) => node.activate());
-  }
-  await untilActive(world, release);
+  if (random.bool(0.5)) await tryAndRollBack(world, release);
+  world.release = release;
+  for (const name of cluster.names) await deploy(world, name, release);
+  await untilDeployed(world);
 }
 
-/** Until a node has a snapshot of the release, it needs the one before for its log. */
-async function untilActive(world: World, release: number): Promise<void> {
-  await world.until(`release ${release}`, () => world.all((node) => node.status().release === release));
-  await world.until('no pending activation', () => world.all((node) => node.status().activation === undefined));
-  const hasSnapshot = (name: string): boolean => world.servers.get(name)!.snapshotRelease === release;
-  await world.until(`snapshots of release ${release}`, () => world.cluster.names.every(hasSnapshot));
-  // Raft has yet to sync the last one.
-  await world.pass(200);
+async function tryAndRollBack(world: World, release: number): Promise<void> {
+  const { cluster, random } = world;
+  const spared = (cluster.spared = random.pick(cluster.names));
+  cluster.heal();
+  await world.until(`a running ${spared}`, () => cluster.node(spared)?.status().state === 'running');
+  const others = cluster.names.filter((name) => name !== spared);
+  for (const name of others) await deploy(world, name, release);
+  const isAwaited = (): boolean => cluster.node(spared)!.status().activation?.awaited.join() === spared;
+  await world.until('a deploy that waits for the last old voter', isAwaited);
+  await world.insist('a command during the deploy', (node) => node.run('lease', { id: 'deploying', ms: 100 }));
+  for (const name of others) await deploy(world, name, release - 1);
+  cluster.spared = undefined;
+}
+
+/** The data do not fit the unique index of the second release, until a member with the first one has changed them. */
+async function upgradeWithDuplicates(world: World): Promise<void> {
+  const { cluster, random } = world;
+  for (const id of ['ada', 'bob']) await world.insist('a user', (node) => node.run('register', { id, email: 'a@b' }));
+  world.injected.add('ReleaseDiffers').add('NodeStale');
+  for (const name of cluster.names) await deploy(world, name, 2);
+  const isExplained = (node: AppNode): boolean => node.status().problem?.includes('byEmail') === true;
+  await world.until('a visible failure', () => world.all(isExplained));
+  const rescuer = random.pick(cluster.names);
+  await deploy(world, rescuer, 1);
+  await world.insist('a deleted user', (node) => node.run('unregister', 'bob'));
+  world.release = 2;
+  cluster.spared = rescuer;
+  for (const name of cluster.names.filter((one) => one !== rescuer)) await restartUntilFit(world, name);
+  cluster.spared = undefined;
+  await restartUntilFit(world, rescuer);
+  await untilDeployed(world);
+  for (const reason of ['ReleaseDiffers', 'NodeStale']) world.injected.delete(reason);
+}
+
+/** A node does not open a folder or a snapshot of Raft that ends with the duplicates. */
+async function restartUntilFit(world: World, name: string): Promise<void> {
+  const node = () => world.cluster.node(name);
+  const isUnfit = (): boolean => node()?.status().problem?.includes('byEmail') === true;
+  const isRunning = (): boolean => node()?.status().state === 'running';
+  for (let restarts = 0; restarts === 0 || isUnfit(); restarts++) {
+    expect(restarts, `the restarts of ${name}, which says: ${node()?.status().problem}`).toBeLessThan(8);
+    await world.pass(500);
+    await world.finish('snapshots', Promise.allSettled(world.nodes.map(({ consensus }) => consensus.compact(0))));
+    await deploy(world, name, 2);
+    await world.until(`a start of ${name}`, () => isRunning() || isUnfit());
+  }
+}
+
+async function untilDeployed(world: World): Promise<void> {
+  await world.insist(`release ${world.release}`, (node) => node.waitForRelease());
+  const isDone = (node: AppNode): boolean => node.status().state === 'running' && !node.status().activation;
+  await world.until('the end of the deploy', () => world.all(isDone));
 }
 
 /** Keeps a node down while the others compact their logs. */
@@ -121,7 +142,7 @@ export async function reboot(world: World): Promise<void> {
   const name = random.pick(cluster.names);
   cluster.crash(name);
   await world.pass(1000);
-  const compactions = world.nodes.map((node) => node.consensus.compact(node.appliedIndex));
+  const compactions = world.nodes.map((node) => node.consensus.compact(Infinity));
   void Promise.allSettled(compactions);
   await world.pass(300);
   await cluster.restart(name);
@@ -141,12 +162,8 @@ export async function replaceNode(world: World): Promise<void> {
   const index = await world.insist('a read', (node) => node.read(() => node.appliedIndex));
   cluster.replace(name);
   server.loseFolder();
-  // Its program has another result for an old command, so it diverges unless it copies the results.
-  if (world.keepsHistory)
-    server.wrongId = world.model.calls.findLast(({ kind, outcome }) => kind === 'add' && outcome === 'answered')?.id;
   await cluster.restart(name);
   await world.until('a node that has caught up', () => (cluster.node(name)?.appliedIndex ?? 0) > index);
-  server.wrongId = undefined;
 }
 
 async function skewClock(world: World): Promise<void> {
@@ -164,6 +181,7 @@ async function skewClock(world: World): Promise<void> {
 async function deleteHistory(world: World): Promise<void> {
   const { targets } = world;
   if (targets !== undefined) targets.isBrokerDown = true;
+  const secrets = await rememberSecrets(world);
   await world.pass(500);
   const [index, offset] = await world.insist('a read', (node) =>
     node.read(() => [node.appliedIndex, node.store.head] as const),
@@ -176,13 +194,34 @@ async function deleteHistory(world: World): Promise<void> {
     await world.finish('an early deletion', Promise.allSettled(world.nodes.slice(0, 1).map(attempt(1000))));
     // The messages that the leader holds in memory would hide a deletion.
     const { leader } = world.cluster;
-    if (leader !== undefined) await deploy(world, leader, world.servers.get(leader)!.releases);
+    if (leader !== undefined) await deploy(world, leader, world.servers.get(leader)!.release);
     targets.isBrokerDown = false;
   }
   await world.insist('a deleted history', attempt(5000));
   for (const node of world.nodes)
     if (node.status().state === 'running' && node.appliedIndex > index)
       expect(node.store.retainedFrom, `the history of ${node.consensus.id}`).toBeGreaterThanOrEqual(offset);
+  for (const { id, isAccepted, secret } of secrets) {
+    const data = { outcome: isAccepted ? 'accepted' : 'rejected' };
+    const repetition = world.insist('a repetition', (node) => node.run('secret', isAccepted, { id }));
+    await expect(repetition).rejects.toMatchObject({ code: 'OffsetCompacted', reason: 'ResultDeleted', data });
+    for (const [name, server] of world.servers) expect(server.filesWith(secret), `the files of ${name}`).toEqual([]);
+  }
+}
+
+/** Runs a command that is accepted and one that is rejected, whose ids remember their results. */
+async function rememberSecrets(world: World) {
+  const secrets: { readonly id: string; readonly isAccepted: boolean; readonly secret: string }[] = [];
+  const dataOf = (error: Rejection) => {
+    if (error.code !== 'Secret') throw error;
+    return { value: error.data };
+  };
+  for (const isAccepted of [true, false]) {
+    const id = `${isAccepted} ${world.cluster.now}`;
+    const { value } = await world.insist('a secret', (node) => node.run('secret', isAccepted, { id }).catch(dataOf));
+    secrets.push({ id, isAccepted, ...(value as { readonly secret: string }) });
+  }
+  return secrets;
 }
 
 function takeBackup(world: World): Promise<Backup> {
@@ -211,10 +250,10 @@ async function restore(world: World, { source, offset, journal }: Backup): Promi
   world.model = new Model(world.model, journal);
   world.injected.add('LineageChanged').add('SubscriptionStuck').add('CopyOutdated');
   world.floor = offset + 1;
+  for (const server of world.servers.values()) server.hasWholeHistory &&= offset === 0;
   await world.insist('a restore', (node) => node.restore(source, { timeoutMs: keepHistory ? 30_000 : 3000 }));
   world.hasClients = true;
   await world.until('a new lineage', () => world.all((node) => node.store.lineage !== lineage));
-  await world.until('release 3', () => world.all((node) => node.status().release === 3));
   const seek = { name: 'broker', action: 'seek', after: offset } as const;
   if (world.keepsHistory && !keepHistory)
     await world.insist('a moved subscription', (node) => changeConsumer(node.store, seek));

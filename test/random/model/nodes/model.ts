@@ -8,14 +8,18 @@ import { CLOCK_SKEW_MAX } from './server.js';
 export interface Call {
   readonly id: string;
   readonly kind: 'add' | 'ring' | 'read' | 'watch';
+  /** The name of the node, and the number of its start. */
   readonly node: string;
   readonly since?: number;
+  /** True for a watch on a node that waits for its data upgrade. */
+  readonly isDelayed?: boolean;
   readonly key: string;
   readonly by: number;
   readonly called: number;
   returned?: number;
   outcome?: 'answered' | 'refused' | 'unknown';
   value?: number;
+  /** Both are unknown if the answer is that to a repetition. */
   index?: number;
   offset?: number;
 }
@@ -36,10 +40,13 @@ export class Model {
   readonly streamed: Line[] = [];
   readonly #all: Map<string, Call>;
   readonly #initial: readonly Line[];
+  /** The highest index that a client has got in an earlier lineage. */
+  readonly #indexBefore: number;
 
   constructor(before?: Model, initial: readonly Line[] = []) {
     this.#all = before === undefined ? new Map() : before.#all;
     this.#initial = initial;
+    this.#indexBefore = Math.max(0, ...this.#all.values().map(({ index = 0 }) => index));
   }
 
   add(call: Call): void {
@@ -76,17 +83,32 @@ export class Model {
     const streamed = this.streamed.map(({ position }) => journal[position]);
     expect(this.streamed, 'subscribers get what has happened').toEqual(streamed);
     this.#checkLinearizable(ran);
+    this.#checkIndexes(journal.slice(this.#initial.length));
     for (const call of this.calls)
       if (call.kind === 'watch' && call.outcome === 'answered') this.#checkWatch(call, journal);
+  }
+
+  /** Programs use indexes as fencing tokens. */
+  #checkIndexes(lines: readonly Line[]): void {
+    let last = this.#indexBefore;
+    for (const line of lines) {
+      const answered = this.#all.get(line.id)!.index;
+      const index = line.index === 0 ? answered : line.index;
+      if (index === undefined) continue;
+      expect(answered ?? index, `the handler of ${line.id} gets the index of its answer`).toBe(index);
+      expect(index, `the index of ${line.id} is higher than all earlier ones`).toBeGreaterThan(last);
+      last = index;
+    }
   }
 
   #checkWatch(watch: Call, journal: readonly Line[]): void {
     const { id, key, node, since, index, value, called, returned } = watch as Required<Call>;
     expect(index, `the watch ${id} does not go back`).toBeGreaterThanOrEqual(since);
-    const adds = this.calls.filter((call) => call.kind === 'add' && call.key === key && call.outcome === 'answered');
+    const adds = this.calls.filter((call) => call.kind === 'add' && call.key === key && call.index !== undefined);
     const misplaced = adds.filter((add) => (add.index! <= index ? add.value! > value : add.value! <= value));
     expect(misplaced, `the watch ${id} has the state of its index`).toEqual([]);
     expect(value, `the watch ${id} sees only what has run`).toBeLessThanOrEqual(this.countsAfter(journal)[key] ?? 0);
+    if (watch.isDelayed === true) return;
     const changes = adds.filter((add) => add.node === node && add.index! > since && add.returned! > called);
     const missed = changes.filter((add) => add.returned! + WAKE_MS_MAX < returned);
     expect(missed, `the watch ${id} does not sleep through a change`).toEqual([]);

@@ -2,12 +2,21 @@
 import { z } from 'zod';
 
 import { avro } from '../../../../src/entries/avro.js';
-import { commandOn } from '../../../../src/entries/commands.js';
+import { commandOn, Rejection, sessionTables } from '../../../../src/entries/commands.js';
 import { pipeline, scanBy } from '../../../../src/entries/folds.js';
-import type { ClusterNode, Committed, RequestOptions } from '../../../../src/entries/fsm.js';
-import { effects, event, projection, schedule, table } from '../../../../src/entries/index.js';
+import type { ClusterNode, Committed, NodeRunOptions } from '../../../../src/entries/fsm.js';
+import {
+  effects,
+  event,
+  projection,
+  schedule,
+  table,
+  upgrade,
+  type Transaction,
+} from '../../../../src/entries/index.js';
 
-const Line = z.object({ position: z.number(), id: z.string(), at: z.number() });
+/** `index` is that of the handler, or 0 for a transaction. `run` differs each time that a handler runs. */
+const Line = z.object({ position: z.number(), id: z.string(), at: z.number(), index: z.number(), run: z.number() });
 export type Line = z.infer<typeof Line>;
 
 const Counter = z.object({ key: z.string(), n: z.number() });
@@ -17,6 +26,7 @@ const leasesOf = <L extends typeof Lease>(Row: L) => table(Row as typeof Lease, 
 const events = { Rang: event(z.object({ id: z.string(), dueAt: z.number() }), { personal: [] }) };
 
 const tables1 = {
+  ...sessionTables(),
   journal: table(Line, { primaryKey: 'position' }),
   counters: table(Counter, { primaryKey: 'key' }),
   users: table(User, { primaryKey: 'id' }),
@@ -32,6 +42,20 @@ const tables2 = {
 
 const tables3 = { ...tables2, leases: leasesOf(Lease.extend({ holder: z.number().optional() })) };
 
+const positions = table(z.object({ id: z.string(), position: z.number() }), { primaryKey: 'id' });
+const tables4 = { ...tables3, positions };
+
+/** The commands of its release continue this work, so the table lacks a line if an older release has written later. */
+const listPositions = upgrade({
+  name: 'list the positions',
+  from: { journal: tables1.journal },
+  to: { positions },
+  portions: { of: 'journal', rows: 40 },
+  run(_old, tx, lines) {
+    for (const { id, position } of lines) tx.positions.put({ id, position });
+  },
+});
+
 const sums = projection({
   name: 'sums',
   sources: { counters: tables2.counters },
@@ -46,7 +70,7 @@ const sums = projection({
   },
 });
 
-/** Counts the lines of the journal since its release was activated, or all of them after a rebuild. */
+/** Counts the lines of the journal since its release has first led, or all of them after a rebuild. */
 const recent = (version: number) =>
   pipeline({
     name: 'recent',
@@ -63,79 +87,83 @@ const recent = (version: number) =>
       ),
   });
 
-const BROKEN = 'broken';
-
-const breaking = (machine: string) =>
-  projection({
-    name: 'breaking',
-    events,
-    tables: { broken: table(Counter, { primaryKey: 'key' }) },
-    on: {
-      Rang(_tx, { data }) {
-        if (data.id === BROKEN) throw new SyntaxError(`in the words of ${machine}`);
-      },
-    },
-  });
-
 export const AMOUNTS = { few: 1, some: 10, many: 100 };
 export type Amount = keyof typeof AMOUNTS;
 
 export interface Program {
   /** Whether the first two releases use Avro, too. */
   readonly hasAvro: boolean;
+  readonly rebuild: 'blocking' | 'online';
   readonly subscriptions: readonly string[];
   readonly onRang: (id: string, earlyMs: number) => void | Promise<void>;
-  /** The id of a command for which this program adds one too much. */
-  readonly wrongId: string | undefined;
-  /** Whether this program stores other emails than it is given. */
-  readonly hasWrongEmails?: boolean;
-  /** A word that this program adds to emails, and to the error that parks the timers of the command `break`. */
-  readonly machine?: string | undefined;
+  /** Makes the handlers impure. */
+  readonly countRun: () => number;
 }
 
-function commandsOf(release: number, { wrongId, hasWrongEmails = false, machine = '' }: Program) {
-  const command = commandOn([tables1, tables2, tables3][Math.min(release, 3) - 1]!, events);
+type Writing = Transaction<typeof tables4, typeof events>;
+
+interface Addition {
+  readonly id: string;
+  readonly key: string;
+  readonly amount: Amount;
+}
+
+function addLine(tx: Writing, release: number, line: Pick<Line, 'id' | 'index' | 'run'>): void {
+  const { id, position } = tx.journal.insert({ position: tx.journal.size, at: tx.at, ...line });
+  if (release >= 4) tx.positions.insert({ id, position });
+}
+
+/** Returns the new value of the counter. */
+export function add(tx: Writing, release: number, { id, key, amount }: Addition, index = 0, run = 0): number {
+  addLine(tx, release, { id, index, run });
+  const n = (tx.counters.get(key)?.n ?? 0) + AMOUNTS[amount];
+  return tx.counters.put({ key, n, ...(release > 1 && { unit: 'piece' }) } as never).n;
+}
+
+const tablesOf = (release: number) => [tables1, tables2, tables3, tables4][Math.min(release, 4) - 1] as typeof tables4;
+
+function commandsOf(release: number, { countRun }: Program) {
+  const command = commandOn(tablesOf(release), events);
   // Avro writes the position of a value, so the old release would take `many` for `few`.
   const amount = z.enum(release < 3 ? ['few', 'some'] : ['many', 'few', 'some']);
   const Timed = z.object({ id: z.string(), ms: z.number() });
   return {
-    add: command(z.object({ id: z.string(), key: z.string(), amount }), (tx, input, { at }) => {
-      const { id, key } = input;
-      tx.journal.insert({ position: tx.journal.size, id, at });
-      const n = (tx.counters.get(key)?.n ?? 0) + AMOUNTS[input.amount] + Number(id === wrongId);
-      return tx.counters.put({ key, n, ...(release > 1 && { unit: 'piece' }) }).n;
-    }),
-    ring: command(Timed, (tx, { id, ms }, { at }) => {
-      tx.journal.insert({ position: tx.journal.size, id, at });
+    add: command(z.object({ id: z.string(), key: z.string(), amount }), (tx, input, { index }) =>
+      add(tx, release, input, index, countRun()),
+    ),
+    ring: command(Timed, (tx, { id, ms }, { at, index }) => {
+      addLine(tx, release, { id, index, run: countRun() });
       schedule(tx, 'Rang', { id, dueAt: at + ms }, { at: at + ms });
     }),
     lease: command(
       Timed,
       (tx, { id, ms }, { at }) => void tx.leases.put({ id, until: at + ms, ...(release === 1 && { holder: id }) }),
     ),
-    register: command(
-      User,
-      (tx, { id, email }) => void tx.users.put({ id, email: hasWrongEmails ? `wrong ${email}` : email + machine }),
-    ),
-    break: command(z.string(), (tx, key, { at }) => schedule(tx, 'Rang', { id: BROKEN, dueAt: at }, { key, at })),
+    peek: command(z.object({ key: z.string() }), (tx, { key }) => {
+      throw new Rejection('Peeked', 'this command appends nothing', { value: tx.counters.get(key)?.n ?? 0 });
+    }),
+    secret: command(z.boolean(), (_tx, isAccepted) => {
+      const secret = `secret result ${countRun()}.`;
+      if (!isAccepted) throw new Rejection('Secret', 'this rejection has data', { secret });
+      return { secret };
+    }),
+    register: command(User, (tx, user) => void tx.users.put(user)),
     unregister: command(z.string(), (tx, id) => void tx.users.delete(id)),
-    ...(release === 4 && { revoke: command(z.string(), (tx, id) => void tx.leases.delete(id)) }),
   };
 }
 
-type Tables = typeof tables2 & typeof sums.tables & ReturnType<typeof recent>['tables'];
-type Untyped = Omit<ClusterNode<Tables, Record<never, never>, typeof events>, 'run' | 'previous'> & {
-  run(name: string, input: unknown, options?: RequestOptions): Promise<Committed<unknown>>;
-};
+type Tables = typeof tables4 & typeof sums.tables & ReturnType<typeof recent>['tables'];
 /** A node of any of the releases, whose clients choose commands at random. */
-export type AppNode = Untyped & { readonly previous: Pick<Untyped, 'run' | 'read' | 'watch' | 'store'> | undefined };
+export type AppNode = Omit<ClusterNode<Tables, Record<never, never>, typeof events>, 'run'> & {
+  run(name: string, input: unknown, options?: NodeRunOptions): Promise<Committed<unknown>>;
+};
 export type View = ReturnType<AppNode['store']['now']>;
 
 /**
  * The second migrates rows, drops a field and has a new unique index. The third has a changed input and projections,
- * and uses the name of that field again. The fourth adds a command. The fifth rebuilds a projection.
+ * and uses the name of that field again. The fourth has a data upgrade. The fifth rebuilds a projection.
  */
-function definitionsOf(release: number, program: Program): object {
+export function definitionsOf(release: number, program: Program): object {
   const effect = effects({
     name: 'bell',
     events,
@@ -145,22 +173,16 @@ function definitionsOf(release: number, program: Program): object {
   return {
     release,
     environment: 'production',
+    tables: tablesOf(release),
     events,
     commands: commandsOf(release, program),
     effects: [effect],
     subscriptions: program.subscriptions,
-    ...(release === 1 ? { tables: tables1 } : { tables: release === 2 ? tables2 : tables3, migrate }),
+    ...(release >= 2 && { migrate }),
     ...(release === 2 && { drop: ['leases.holder'] }),
     ...(release >= 3 && { projections: [sums, recent(1)], skipBackfill: ['recent'] }),
-    ...(program.machine !== undefined && { projections: [sums, recent(1), breaking(program.machine)] }),
-    ...(release === 5 && { projections: [sums, recent(2)], skipBackfill: [], rebuild: 'online' }),
+    ...(release >= 4 && { upgrades: [listPositions] }),
+    ...(release === 5 && { projections: [sums, recent(2)], skipBackfill: [], rebuild: program.rebuild }),
     ...((release >= 3 || program.hasAvro) && { codec: avro }),
   };
-}
-
-/** @param sharesStore whether release 4 has the objects of release 3, so that it is activated in place */
-export function optionsOf(releases: readonly number[], program: Program, sharesStore: boolean): object {
-  const [newest, previous] = releases.toReversed().map((release) => definitionsOf(release, program));
-  const shared = sharesStore && releases.at(-1) === 4 && { ...previous, release: 4, commands: commandsOf(4, program) };
-  return { ...newest, ...shared, previous };
 }

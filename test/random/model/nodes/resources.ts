@@ -1,4 +1,4 @@
-import type { Runtime } from '../../../../src/fsm/host/runtime.js';
+import type { Runtime } from '../../../../src/fsm/node/runtime.js';
 import type { DiskFile } from '../../../../src/entries/log-file.js';
 
 /** The timers and files that one run of a node holds. */

@@ -1,19 +1,15 @@
-import { json, type LogPlan } from '../../../../src/core/facade.js';
-import { avro } from '../../../../src/entries/avro.js';
+import type { LogPlan } from '../../../../src/core/facade.js';
 import { openNode, type ConsensusListener, type ConsensusPlan } from '../../../../src/entries/fsm.js';
 import type { MemoirError } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
 import type { NodesOptions } from '../../../../src/entries/testing.js';
-import { NODE, type NodeInternals } from '../../../../src/fsm/host/node-internals.js';
-import { RUNTIME, type Runtime } from '../../../../src/fsm/host/runtime.js';
-import type { NodeMachines } from '../../../../src/fsm/host/state/node-machines.js';
+import { RUNTIME, type Runtime } from '../../../../src/fsm/node/runtime.js';
 import { readAll } from '../../../../src/fsm/replicated-fsm.js';
 import type { DiskFile } from '../../../../src/entries/log-file.js';
 import { platform } from '../../../../src/platform/platform.js';
-import { summarizeSnapshot } from '../../../../src/store/facade.js';
 import { SimulatedDisk } from '../../../support/logs/simulated-disk.js';
 import type { TestRandom } from '../../../support/random/test-random.js';
-import { optionsOf, type Program, type AppNode } from './releases.js';
+import { definitionsOf, type Program, type AppNode } from './releases.js';
 import { Resources } from './resources.js';
 import type { Targets } from './targets.js';
 
@@ -23,6 +19,8 @@ export const CLOCK_SKEW_MAX = 1000;
 
 /** The longest time that a call of the disk takes, in ms. A crash can come between any two. */
 const DISK_MS = 3;
+/** The time in which a node writes an applied batch to its folder, in ms. */
+const FLUSH_MS = 200;
 /** The longest time that an effect takes, in ms. */
 const EFFECT_MS = 200;
 /**
@@ -31,25 +29,19 @@ const EFFECT_MS = 200;
  */
 const COPY_MS = 10_000;
 
+/** Whether an error says that the data do not fit the release of a node. */
+export const isUnfit = (error: unknown): boolean =>
+  error instanceof Error && ((error as MemoirError).reason === 'ReleaseDiffers' || isUnfit(error.cause));
+
 /** The computer of a node: its program, its clock, and the disk with its folder. */
 export class Server {
-  /** The releases of the program that the next start runs. */
-  releases: readonly number[] = [1];
-  wrongId: string | undefined;
-  hasWrongEmails = false;
-  machine: string | undefined;
-  onDivergence = 'continue';
+  /** The release that the next start runs. */
+  release = 1;
   skewMs = 0;
-  /** The release of the newest snapshot that the node has given to Raft, or has got from it. */
-  snapshotRelease = 0;
   /** False once the node may have dropped its first batches. */
   hasWholeHistory = true;
   /** True once the node has warned that it has waited in vain for a leader with the history. */
   hasGivenUp = false;
-  /** Whether release 4 has the objects of release 3. */
-  sharesStore = false;
-  /** Whether the node was seen to activate release 4 without replacing its machine. */
-  hasContinued = false;
   targets: Targets | undefined;
   /** Undefined for a node without a folder. */
   disk: SimulatedDisk | undefined;
@@ -57,17 +49,17 @@ export class Server {
   onError: (error: MemoirError) => void = () => undefined;
   /** The runs of the node that have not ended. After a crash, the simulation closes the node in the background. */
   runs = 0;
+  starts = 0;
   /** What the node still held when it had closed, or had failed to open. */
   readonly leaks: string[] = [];
   readonly #random: TestRandom;
-  readonly #program: Omit<Program, 'wrongId'>;
-  #pid = 0;
+  readonly #program: Program;
   /** The snapshots that the node has made of what its folder has. */
   readonly #covered = new Set<string>();
   #isCovered = false;
   #snapshotAt = 0;
 
-  constructor(random: TestRandom, program: Omit<Program, 'wrongId'>, hasFolder: boolean) {
+  constructor(random: TestRandom, program: Program, hasFolder: boolean) {
     this.#random = random;
     this.#program = program;
     this.disk = hasFolder ? new SimulatedDisk() : undefined;
@@ -80,10 +72,17 @@ export class Server {
     this.hasWholeHistory = false;
   }
 
+  filesWith(text: string): readonly string[] {
+    const { disk } = this;
+    return disk?.paths.filter((path) => textOf(disk.bytesOf(path)).includes(text)) ?? [];
+  }
+
   /** A copy of the folder, with all that the node has applied. */
   async copyFolder(node: AppNode): Promise<LogPlan> {
     const disk = this.disk!;
-    await (node as AppNode & { readonly [NODE]: { machines: NodeMachines } })[NODE].machines.current.flush();
+    await platform.wait(FLUSH_MS);
+    // This fails if the node has crashed meanwhile.
+    await node.read(() => undefined);
     const host = { disk: disk.afterCrash(disk.unsynced), pause: () => platform.pause(), watch: () => () => undefined };
     return fileLog({ dir: 'log', host });
   }
@@ -95,6 +94,7 @@ export class Server {
       this.leaks.push(...resources.held);
     };
     this.runs++;
+    this.starts++;
     try {
       const node = await this.#open(given, stopped, resources);
       return Object.assign(node, { [Symbol.asyncDispose]: () => node.close().finally(onEnded) });
@@ -110,8 +110,6 @@ export class Server {
       await new Promise<void>((resolve) => void runtime.after(this.#random.below(EFFECT_MS), resolve));
       if (!stopped.aborted) await this.#program.onRang(id, earlyMs);
     };
-    const { wrongId, hasWrongEmails, machine } = this;
-    const program = { ...this.#program, onRang, wrongId, hasWrongEmails, machine };
     stopped.addEventListener('abort', () => this.#cutPower());
     const consensus: ConsensusPlan = {
       start: (listener) => given.consensus.start(this.#watched(listener, stopped, runtime)),
@@ -124,9 +122,9 @@ export class Server {
       if (this.#isCovered) given.onError(new Error('the folder is behind a snapshot of its own node'));
     };
     const node = (await openNode({
-      ...optionsOf(this.releases, program, this.sharesStore),
+      ...definitionsOf(this.release, { ...this.#program, onRang }),
       consensus,
-      onDivergence: this.onDivergence,
+      stateHash: true,
       clockSkewMax: CLOCK_SKEW_MAX,
       mode: this.#random.bool(0.2) ? 'development' : 'production',
       ...(this.disk && { log: this.#folder(this.disk, runtime, resources) }),
@@ -136,10 +134,7 @@ export class Server {
         clock: () => runtime.clock() + this.skewMs,
         after: resources.trackTimers(runtime.after),
       },
-    } as never)) as AppNode & { readonly [NODE]: NodeInternals };
-    const { fsm, retired } = node[NODE].machines.current;
-    const isContinued = () => node[NODE].machines.current.fsm === fsm && !node[NODE].machines.current.retired.aborted;
-    retired.addEventListener('abort', () => queueMicrotask(() => (this.hasContinued ||= isContinued())));
+    } as never)) as AppNode;
     const sleep = (maxMs: number) =>
       new Promise<void>((resolve) => void runtime.after(this.#random.below(maxMs), resolve));
     if (!stopped.aborted) this.targets?.subscribe(node, { stopped, sleep, onError });
@@ -154,7 +149,7 @@ export class Server {
   }
 
   #folder(disk: SimulatedDisk, { after, randomId }: Runtime, resources: Resources) {
-    const pid = ++this.#pid;
+    const pid = this.starts;
     const delay = () => new Promise<void>((resolve) => void after(this.#random.next() * DISK_MS, resolve));
     const host = {
       disk: slowed(disk, delay, resources),
@@ -171,9 +166,6 @@ export class Server {
 
   #watched(listener: ConsensusListener, stopped: AbortSignal, runtime: Runtime): ConsensusListener {
     const covered = this.#covered;
-    const note = (bytes: Uint8Array): void => {
-      this.snapshotRelease = summarizeSnapshot(bytes, [json, avro]).release.number;
-    };
     return {
       ...listener,
       async snapshot() {
@@ -181,7 +173,6 @@ export class Server {
         async function* persist() {
           const bytes = await readAll(snapshot.persist());
           if (!stopped.aborted) covered.add(textOf(bytes));
-          if (!stopped.aborted) note(bytes);
           yield bytes;
         }
         return { ...snapshot, persist };
@@ -192,7 +183,6 @@ export class Server {
         if (!this.#isCovered) covered.clear();
         // It may crash before it says so.
         if (!this.#isCovered) this.hasWholeHistory = false;
-        note(bytes as Uint8Array);
         return listener.restore(bytes);
       },
     };

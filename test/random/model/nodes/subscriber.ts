@@ -2,6 +2,7 @@ import type { Subscription } from 'rxjs';
 
 import type { MemoirError, Position } from '../../../../src/entries/index.js';
 import type { AppNode, Line } from './releases.js';
+import { isUnfit } from './server.js';
 
 interface Item {
   readonly offset: number;
@@ -34,7 +35,7 @@ export class Subscriber {
         this.#from = { lineage, offset: head + 1 };
       } else if (lineage === this.#from.lineage && head + 1 < this.#from.offset) return;
       const options = { from: this.#from, tables: ['journal', 'leases'], erasures: 'handled' } as const;
-      this.#subscription = (node.previous ?? node).store.changes(options).subscribe({
+      this.#subscription = node.store.changes(options).subscribe({
         next: (item) => this.#onItem(item as unknown as Item),
         error: (error: MemoirError) => this.#onError(error),
       });
@@ -58,7 +59,7 @@ export class Subscriber {
 
   #onError(error: MemoirError): void {
     if (['OffsetCompacted', 'LineageChanged'].includes(error.code)) this.#from = undefined;
-    // An activation that converts the leases ends a stream of the previous release.
-    else if (error.code !== 'StoreClosed' && error.reason !== 'ReleaseInactive') this.#fail(error);
+    // An upgraded node refuses reads until its data upgrade has run.
+    else if (error.code !== 'StoreClosed' && error.reason !== 'ReleaseInactive' && !isUnfit(error)) this.#fail(error);
   }
 }

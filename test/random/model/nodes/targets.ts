@@ -1,4 +1,4 @@
-import { concatMap, retry, type Observable } from 'rxjs';
+import { concatMap, defer, retry, type Observable } from 'rxjs';
 
 import { toDebezium, type FormatInput } from '../../../../src/entries/formats.js';
 import type { MemoirError } from '../../../../src/entries/index.js';
@@ -28,7 +28,7 @@ export class Targets {
   isBrokerDown = false;
 
   subscribe({ store }: AppNode, process: Process): void {
-    const lines = store.changes({ name: 'broker', from: 1, tables: ['journal'] });
+    const lines = defer(() => store.changes({ name: 'broker', from: 1, tables: ['journal'] }));
     consume(lines, process, async (message) => {
       do await process.sleep(this.isBrokerDown ? 400 : 40);
       while (this.isBrokerDown && !process.stopped.aborted);
@@ -37,7 +37,7 @@ export class Targets {
         this.published.set(after!['id'], new Set(this.published.get(after!['id'])).add(id));
     });
     // It writes at once: nothing can repair the late write of a former leader that then crashes.
-    const rows = store.changes({ name: 'search', tables: ['counters', 'leases'], initial: true });
+    const rows = defer(() => store.changes({ name: 'search', tables: ['counters', 'leases'], initial: true }));
     consume(rows, process, ({ marker, changes }) => {
       if (marker === 'reset') this.copy.clear();
       for (const { table, key, after } of changes)

@@ -1,171 +1,157 @@
+import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
-import { readAt } from '../../../../src/entries/index.js';
-import type { Entry } from '../../../../src/entries/fsm.js';
-import { buildFsm } from '../../../../src/fsm/create-fsm.js';
-import type { FolderMachine } from '../../../../src/fsm/folder/folder-types.js';
-import { newestSnapshot, openMachine, saveConverted } from '../../../../src/fsm/folder/machine-folder.js';
+import { avro } from '../../../../src/entries/avro.js';
+import { commandOn } from '../../../../src/entries/commands.js';
+import { readAt, table } from '../../../../src/entries/index.js';
 import { SimulatedDisk } from '../../../support/logs/simulated-disk.js';
 import { SimulatedHost } from '../../../support/logs/simulated-host.js';
 import { randomSeed } from '../../../support/random/random-seed.js';
 import { TestRandom } from '../../../support/random/test-random.js';
-import {
-  converted,
-  FACTOR,
-  filesWith,
-  hosting,
-  RELEASES,
-  rowsIn,
-  snapshotOf,
-} from '../../../support/state-machines/folder-machine.js';
+import { testCluster, type TestNode } from '../../../support/state-machines/nodes.js';
+import { orders, totals } from '../../../support/stores/order-projections.js';
 
 const SEEDS = Number(process.env['MEMOIR_SEEDS'] ?? 6);
 const STEPS = 40;
 
-/** What the machine in memory had after a batch. */
-interface State {
-  readonly entry?: Entry;
-  readonly index: number;
-  readonly release: number;
-  readonly orders: ReturnType<typeof rowsIn>;
-  readonly totals: ReturnType<typeof rowsIn> | undefined;
-}
+const Order = t.strict({ id: t.string, customer: t.string, cents: t.Int });
+const notes = table(t.strict({ id: t.string }), { primaryKey: 'id' });
+const command = commandOn({ orders });
+const commands = {
+  put: command(Order, (tx, order) => void tx.orders.put(order)),
+  remove: command(t.string, (tx, id) => void tx.orders.delete(id)),
+};
 
-/** A machine with a folder beside one in memory. */
+/** The third release multiplies the cents of stored orders by this. */
+const FACTOR = 10;
+
+const RELEASES = [
+  { tables: { orders } },
+  { tables: { orders, notes }, projections: [totals()], codec: avro },
+  {
+    tables: { orders, notes },
+    projections: [totals(2, 2)],
+    codec: avro,
+    migrate: { orders: { 2: (order: { cents: number }) => ({ ...order, cents: order.cents * FACTOR }) } },
+  },
+];
+
+type Orders = readonly { readonly id: string; readonly customer: string; readonly cents: number }[];
+
+const ordersIn = (view: object): Orders => [...(Reflect.get(view, 'orders') as { scan(): Orders }).scan()];
+
+/** A node with a folder, beside a list of the states that it must have had. */
 class Run {
   readonly #random: TestRandom;
+  readonly #test = testCluster();
   readonly #host = new SimulatedHost();
   #disk = new SimulatedDisk();
   #release = 0;
-  #model = buildFsm(RELEASES[0], hosting);
-  #machine!: FolderMachine;
-  /** By offset. */
-  readonly #states: State[] = [this.#state()];
-  #deletedBefore = 1;
-  #errors: unknown[] = [];
+  #node!: TestNode;
+  /** The orders by offset, as the current release reads them. */
+  #states: Orders[] = [[]];
+  /** The last batch that is deleted. */
+  #deleted = 0;
 
   constructor(seed: number) {
     this.#random = new TestRandom(seed);
   }
 
-  get #log() {
-    return this.#host.plan(this.#disk, { segmentBytes: 6000, snapshotEvery: { batches: 15 } });
-  }
-
-  #state(entry?: Entry): State {
-    const view = this.#model.store.now();
-    const totals = this.#release === 0 ? undefined : rowsIn(view, 'totals');
-    const { appliedIndex: index } = this.#model;
-    return { ...(entry && { entry }), index, release: this.#release, orders: rowsIn(view, 'orders'), totals };
-  }
-
   async open(): Promise<void> {
-    const errors: unknown[] = (this.#errors = []);
-    const onError = (error: unknown) => void errors.push(error);
-    const options = { ...RELEASES[this.#release]!, keep: { batches: 4 }, projectionPast: 'recorded', onError } as const;
-    this.#machine = await this.#host.fireTimersUntil(openMachine(options, hosting, { log: this.#log }));
-    const { fsm } = this.#machine;
-    for (const { entry } of this.#states.slice(fsm.store.head + 1)) fsm.apply(entry!);
-    await this.#machine.deleteHistory(this.#deletedBefore);
+    const log = this.#host.plan(this.#disk, { segmentBytes: 6000, snapshotEvery: { batches: 15 } });
+    const options = { ...RELEASES[this.#release]!, commands, keep: { batches: 4 }, log };
+    this.#node = await this.#host.fireTimersUntil(this.#test.open('a', options));
+    await this.#node.waitForRelease();
+    await this.#node.deleteHistory(this.#deleted);
   }
 
   async step(): Promise<void> {
     const choice = this.#random.below(20);
-    if (choice < 9) this.#apply();
-    else if (choice < 11) await this.#machine.flush();
+    if (choice < 10) await this.#write();
     else if (choice < 13) await this.close().then(() => this.open());
     else if (choice < 16) await this.#crash();
     else if (choice < 18) await this.#delete();
-    else if (this.#release < 2) await this.#convert();
+    else if (this.#release < 2) await this.#deploy();
     await this.#check();
   }
 
-  #apply(): void {
+  async #write(): Promise<void> {
     const random = this.#random;
-    const model = this.#model;
     for (let left = random.below(12); left >= 0; left--) {
-      const index = model.appliedIndex + random.between(1, 4);
-      const id = `o${random.below(6)}`;
-      const order = { id, customer: random.bool(0.5) ? 'ada' : `<${index}>`, cents: index };
-      const data = random.bool(0.8) ? model.encode('put', order, { at: index }) : model.encode('remove', id, { at: 0 });
-      const entry = { index, term: 1, data };
-      expect(this.#machine.fsm.apply(entry)).toEqual(model.apply(entry));
-      this.#states.push(this.#state(entry));
+      const cents = this.#states.length;
+      const order = { id: `o${random.below(6)}`, customer: random.bool(0.5) ? 'ada' : `<${cents}>`, cents };
+      const isPut = random.bool(0.8);
+      const { offset } = await (isPut ? this.#node.run('put', order) : this.#node.run('remove', order.id));
+      const others = this.#states.at(-1)!.filter(({ id }) => id !== order.id);
+      this.#skipTo(offset - 1);
+      this.#states.push([...others, ...(isPut ? [order] : [])].sort((a, b) => a.id.localeCompare(b.id)));
     }
   }
 
-  /** The disk goes down at some call of a flush or a deletion, which the next start repeats. */
+  /** The batches that the node appends by itself change no orders. */
+  #skipTo(offset: number): void {
+    expect(offset, 'no batch is lost').toBeGreaterThanOrEqual(this.#states.length - 1);
+    while (this.#states.length <= offset) this.#states.push(this.#states.at(-1)!);
+  }
+
+  /** The disk goes down at some call of a deletion, which the next start repeats, or of the closing. */
   async #crash(): Promise<void> {
     const random = this.#random;
     const disk = this.#disk;
     let left = random.below(40);
-    disk.faults = () => (left-- <= 0 ? 'crash' : undefined);
-    await (random.bool(0.5) ? this.#machine.flush() : this.#delete()).catch((error: unknown) => {
-      if (!disk.isDown) throw error;
-    });
+    const isDown = Promise.withResolvers<void>();
+    disk.faults = () => {
+      if (left-- > 0) return undefined;
+      isDown.resolve();
+      return 'crash';
+    };
+    await Promise.race([random.bool(0.5) ? this.close() : this.#delete(), isDown.promise]);
     left = 0;
-    await this.#machine.close().catch(() => undefined);
+    await this.close().catch(() => undefined);
     const { names, bytes } = disk.unsynced;
     this.#disk = disk.afterCrash({ names: random.below(names + 1), bytes: random.below(bytes + 1) });
     this.#host.kill();
+    this.#test.errors.length = 0;
     await this.open();
   }
 
   async #delete(): Promise<void> {
-    const before = (this.#deletedBefore = this.#random.between(this.#deletedBefore, this.#states.length + 1));
-    await this.#machine.deleteHistory(before);
-    const customersIn = (states: readonly State[]) =>
-      new Set(states.flatMap(({ orders }) => orders.map(({ customer }) => customer as string)));
-    const kept = customersIn(this.#states.slice(before - 1));
-    for (const customer of customersIn(this.#states))
-      if (customer !== 'ada' && !kept.has(customer)) expect(filesWith(this.#disk, customer)).toEqual([]);
+    const disk = this.#disk;
+    const last = (this.#deleted = this.#random.between(this.#deleted, this.#states.length));
+    await this.#node.deleteHistory(last);
+    const customersIn = (states: readonly Orders[]) => new Set(states.flat().map(({ customer }) => customer));
+    const gone = customersIn(this.#states).difference(customersIn(this.#states.slice(last)));
+    gone.delete('ada');
+    for (const customer of gone)
+      expect(disk.paths.filter((path) => Buffer.from(disk.bytesOf(path)).includes(customer))).toEqual([]);
   }
 
-  async #convert(): Promise<void> {
-    this.#model = await converted(this.#model, RELEASES[++this.#release]!);
-    const snapshot = await snapshotOf(await converted(this.#machine.fsm, RELEASES[this.#release]!));
+  async #deploy(): Promise<void> {
     await this.close();
-    await saveConverted(this.#log, snapshot);
-    expect(await newestSnapshot(this.#log)).toEqual(snapshot.bytes);
-    this.#states.push(this.#state(this.#states.pop()!.entry));
+    if (++this.#release === 2)
+      this.#states = this.#states.map((all) => all.map((one) => ({ ...one, cents: one.cents * FACTOR })));
     await this.open();
   }
 
   async #check(): Promise<void> {
-    const { fsm } = this.#machine;
-    const { store } = fsm;
-    expect([store.lineage, store.head, store.retainedFrom]).toEqual([
-      'cluster',
-      this.#model.store.head,
-      this.#deletedBefore,
-    ]);
-    expect([fsm.appliedIndex, fsm.stateHash()]).toEqual([this.#model.appliedIndex, this.#model.stateHash()]);
-    for (let left = 3; left > 0; left--) {
-      const offset = this.#random.between(store.retainedFrom - 1, store.head + 1);
-      const { index, release, orders, totals } = this.#states[offset]!;
-      if (offset >= store.retainedFrom) expect([fsm.indexOf(offset), fsm.offsetOf(index)]).toEqual([index, offset]);
-      const read = async (name: string) =>
-        left === 1 ? await rowsAt(name) : await readAt(store, offset, (view) => rowsIn(view, name));
-      const rowsAt = async (name: string) => {
-        using view = await store.asOf(offset);
-        return rowsIn(view, name);
-      };
-      const factor = this.#release === 2 && release < 2 ? FACTOR : 1;
-      expect(await read('orders')).toEqual(orders.map((one) => ({ ...one, cents: Number(one['cents']) * factor })));
-      if (this.#release === 0 || offset === 0) continue;
-      if (release === this.#release) expect(await read('totals')).toEqual(totals);
-      else await expect(read('totals')).rejects.toMatchObject({ code: 'ProjectionStale' });
-    }
-    expect(this.#errors).toEqual([]);
+    const { store } = this.#node;
+    this.#skipTo(store.head);
+    expect(store.retainedFrom).toBe(this.#deleted + 1);
+    expect(await this.#node.read(ordersIn)).toEqual(this.#states.at(-1));
+    const offsets = [1, 2, 3].map(() => this.#random.between(this.#deleted, store.head + 1));
+    for (const offset of offsets.slice(1)) expect(await readAt(store, offset, ordersIn)).toEqual(this.#states[offset]);
+    using view = await store.asOf(offsets[0]!);
+    expect(ordersIn(view)).toEqual(this.#states[offsets[0]!]);
+    expect(this.#test.errors).toEqual([]);
   }
 
   close(): Promise<void> {
-    return this.#machine.close();
+    return this.#node.close();
   }
 }
 
 it.each(Array.from({ length: SEEDS }, (_, i) => randomSeed + i))(
-  'a machine with a folder equals one in memory, through crashes, conversions and deletions: seed %i',
+  'a node keeps its state and its past through crashes, deploys and deletions: seed %i',
   async (seed) => {
     const run = new Run(seed);
     await run.open();

@@ -145,10 +145,8 @@ it('a store with an index that has become unique opens only if no two rows have 
         if (i === saveAt) await store.saveSnapshot();
       }
       const ns = [...store.now().items.scan()].map(({ n }) => n);
-      const saved =
-        medium.snapshots.size === 0 ? [] : [...(await store.asOf([...medium.snapshots.keys()][0]!)).items.scan()];
       await store.close();
-      const isUnique = [ns, saved.map(({ n }) => n)].every((keys) => new Set(keys).size === keys.length);
+      const isUnique = new Set(ns).size === ns.length;
       const opening = openStore({ tables: uniqueTables, log: medium.plan() });
       if (!isUnique) {
         await expect(opening).rejects.toMatchObject({ code: 'UniqueViolation', index: 'byN' });

@@ -13,7 +13,7 @@ function cluster(fault: Partial<State> = {}): Member[] {
   let writes = 0;
   return [0, 1, 2].map((i) => ({
     run({ work, least, seconds }) {
-      if (work === 'write') writes += least;
+      if (work !== 'read') writes += least;
       return Promise.resolve({ calls: least, perSecond: 1, p50: i, p99: seconds });
     },
     state() {
@@ -24,8 +24,12 @@ function cluster(fault: Partial<State> = {}): Member[] {
 }
 
 describe('the workload of the Raft benchmark', () => {
-  it('times each case repeatedly on the leader, without the warm-up', async () => {
-    const expected = CASES.flatMap((one) => [one, one]).map((one) => ({ ...one, p50: 1, p99: SIZES.seconds }));
+  it('times each case repeatedly on its member, without the warm-up', async () => {
+    const expected = CASES.flatMap((one) => [one, one]).map((one) => ({
+      ...one,
+      p50: one.work === 'forward' ? 0 : 1,
+      p99: SIZES.seconds,
+    }));
     expect(await measureCases(cluster(), SIZES)).toMatchObject(expected);
   });
 

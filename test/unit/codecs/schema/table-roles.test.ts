@@ -1,19 +1,19 @@
 import * as t from 'io-ts';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { SYSTEM_TABLES, systemTable } from '../../../../src/codecs/schema/table-roles.js';
+import { SUBSCRIPTIONS_TABLE, SYSTEM_TABLES, systemTable } from '../../../../src/codecs/schema/table-roles.js';
 import { createStore, effects, event, readSnapshot, table, undoStacks } from '../../../../src/entries/index.js';
 import { commandOn } from '../../../../src/entries/commands.js';
 import { replay } from '../../../../src/entries/replay.js';
 import { serve, sessionTables } from '../../../../src/entries/server.js';
-import { subscriptionTables } from '../../../../src/fsm/host/subscriptions/position-rows.js';
+import { positionsTable } from '../../../../src/fsm/node/upgrade/old-positions.js';
 
 const Mail = t.strict({ to: t.string });
 const events = { Sent: event(Mail, { personal: [] }) };
 
 it('declares the primary key that each system table really has', () => {
   const mail = effects({ name: 'mail', events, on: { Sent: () => {} } });
-  const given = { ...sessionTables(), ...subscriptionTables() };
+  const given = { ...sessionTables(), [SUBSCRIPTIONS_TABLE]: positionsTable() };
   using store = createStore({ tables: given, events, effects: [mail], streamsAsState: true });
   const { tables } = store.stats();
   const names = [...Object.keys(tables), 'memoir.timers'];

@@ -56,7 +56,16 @@ class Scenario {
           if (String(error).includes('has parked')) this.errors.push(String(error));
           else onError(error);
         };
-        return openNode({ tables, events, commands, effects, environment: 'test', ...options, onError: report });
+        return openNode({
+          tables,
+          events,
+          commands,
+          effects,
+          environment: 'test',
+          stateHash: true,
+          ...options,
+          onError: report,
+        });
       },
     });
     onTestFinished(() => this.cluster.close());
@@ -258,6 +267,8 @@ it('does not count the clean stops of leaders as crashes', { timeout: 60_000 }, 
   for (let stops = 0; stops < 6; stops++) {
     await scenario.until(() => scenario.attempts('a1') > stops || scenario.errors.length > 0);
     void scenario.leader!.close();
+    // The timers of the closing node must begin in the virtual time.
+    await scenario.cluster.run(500);
   }
   await scenario.until(() => scenario.attempts('a1') > 6 || scenario.errors.length > 0);
   expect(scenario.errors).toEqual([]);

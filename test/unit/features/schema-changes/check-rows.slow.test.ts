@@ -9,6 +9,7 @@ import { createStore, planRelease, readSnapshot, table, upgrade, type Tables } f
 import { sharedLog } from '../../../../src/entries/log-shared.js';
 import type { Row, Store } from '../../../random/model/harness/store-types.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
+import { deployingCluster } from '../../../support/state-machines/deploys.js';
 import { testCluster } from '../../../support/state-machines/nodes.js';
 import { openRelease, put, releaseFolder, rowsOf, rowsWith } from '../../../support/stores/releases.js';
 
@@ -74,26 +75,12 @@ describe.each([
     expect(await releaseFolder().run(right, restore, rowsOf('users'))).toEqual([{ id: 'ada', v }]);
   });
 
-  it("refuses a cluster's activation, until the release is corrected", async () => {
+  it('keeps a release from leading a cluster, until it is corrected', async () => {
     const add = commandOn(first.tables)(z.object({}), (tx) => void tx.users.put(ADA as never));
-    const previous = { ...first, commands: { add } };
-    const cluster = testCluster();
-    const node = await cluster.open('n1', previous);
-    await node.run('add', {});
-    await node.close();
-    const open = (next: { readonly tables: Tables }) =>
-      cluster.open('n1', {
-        ...next,
-        commands: { idle: commandOn(next.tables)(z.null(), () => {}) },
-        release: 2,
-        previous,
-        activation: 'manual',
-      });
-    const refused = await open(wrong);
-    await expect(refused.activate()).rejects.toThrow(/was not activated.*the row "ada" of users/);
-    await refused.close();
-    const corrected = await open(right);
-    await corrected.activate();
+    const { deploy } = deployingCluster();
+    await (await deploy({ ...first, commands: { add } })).run('add', {});
+    await expect(deploy({ ...wrong, commands: {} })).rejects.toThrow('the row "ada" of users');
+    const corrected = await deploy({ ...right, commands: {} });
     expect(rowsOf('users')(corrected.store as never)).toEqual([{ id: 'ada', v }]);
   });
 });
@@ -115,7 +102,7 @@ it('accepts a schema that becomes stricter after the release of a step', async (
   expect(await run({ tables: { ...tables, notes: rowsWith() }, ...stepTo('Ada') }, rowsOf('users'))).toEqual([ADA]);
 });
 
-it('lets a node start with a value in its past that a codec refuses, and reports it', async () => {
+it('keeps a node from leading with a value in its past that a codec refuses', async () => {
   const release = (v: t.Mixed) => {
     const { tables } = withCodec(v);
     return {
@@ -123,12 +110,10 @@ it('lets a node start with a value in its past that a codec refuses, and reports
       commands: { set: commandOn(tables)(z.unknown(), (tx, given) => void tx.users.put({ id: 'ada', v: given })) },
     };
   };
-  const { open, errors } = testCluster({ hasFolders: true });
+  const { open } = testCluster({ hasFolders: true });
   const node = await open('n1', release(new t.Type(Nick.name, t.unknown.is, t.success, t.identity)));
   for (const v of ['Ada', { _tag: 'None' }]) await node.run('set', v);
   await node.close();
   const restarted = await open('n1', release(Nick));
-  await restarted.run('set', { _tag: 'Some', value: 'Ada' });
-  expect((await restarted.store.batch(restarted.store.head - 2)).changes).toMatchObject([{ after: ADA }]);
-  await expect.poll(() => errors).toMatchObject([{ reason: 'CodecChanged' }]);
+  await expect(restarted.waitForRelease()).rejects.toMatchObject({ cause: { reason: 'CodecChanged' } });
 });

@@ -23,16 +23,7 @@ import { platform } from '../../../../src/platform/platform.js';
 import { eventually } from '../../../support/async/eventually.js';
 import { suiteFolder, testFolder } from '../../../support/folders/temporary-folders.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
-import {
-  events,
-  gross,
-  insertOrders,
-  net,
-  orders,
-  padLog,
-  revenue,
-  scrubbed,
-} from '../../../support/projections/revenue.js';
+import { events, gross, insertOrders, net, orders, padLog, revenue } from '../../../support/projections/revenue.js';
 import { deployingCluster } from '../../../support/state-machines/deploys.js';
 import { testCluster } from '../../../support/state-machines/nodes.js';
 
@@ -321,8 +312,8 @@ describe('in a cluster', () => {
   const total = commandOn(revenue().tables)(z.null(), (tx) => revenue().read(tx));
   const withTotal = (one: object) => ({ ...release(one), commands: { order, total } });
 
-  /** Activates a changed fold on three nodes, and lets no comparison begin until `resume`. */
-  async function activate(changed: object) {
+  /** Deploys a changed fold on three nodes, and lets no comparison begin until `resume`. */
+  async function deployHeld(changed: object) {
     const { open: openNode, errors } = testCluster({ hasFolders: true });
     const openAll = async (options: object) =>
       [await openNode('n1', options), await openNode('n2', options), await openNode('n3', options)] as const;
@@ -338,8 +329,8 @@ describe('in a cluster', () => {
       return resumed.promise.then(() => runNext.call(this));
     });
     onTestFinished(() => held.mockRestore());
-    const nodes = await openAll({ ...withTotal(changed), release: 2, previous });
-    await eventually(() => expect(nodes.map((node) => node.status().release)).toEqual([2, 2, 2]));
+    const nodes = await openAll({ ...withTotal(changed), release: 2 });
+    await eventually(() => expect(nodes[0].status().leader).toBeDefined());
     return { nodes, errors, resume: () => resumed.resolve() };
   }
 
@@ -348,30 +339,23 @@ describe('in a cluster', () => {
     onTestFinished(() => isShort.mockRestore());
   }
 
-  it.each([
-    ['a short log', false, false],
-    ['a long log, if the text has changed', true, false],
-    ['a short log whose leader stops', false, true],
-    ['a long log whose leader stops', true, true],
-  ])('commands, reads and waitForRelease wait for the repair of %s', async (_, isLong, stops) => {
-    if (isLong) asLongLog();
-    const { nodes, resume } = await activate(isLong ? reworded(gross) : revenue(gross));
+  it.each([false, true])('commands and waitForRelease wait for the repair (the leader stops: %s)', async (stops) => {
+    const { nodes, resume } = await deployHeld(revenue(gross));
     const leader = nodes.find((node) => node.status().id === node.status().leader)!;
     const node = nodes.findLast((one) => one !== leader)!;
     if (stops) await leader.close();
     const answers = Promise.all([
       node.run('total', null).then(({ value }) => value),
-      node.read(revenue().read as never),
       node.waitForRelease().then(() => node.store.read(revenue().read as never)),
     ]);
     await platform.wait(500);
     resume();
-    expect(await answers).toEqual([120, 120, 120]);
+    expect(await answers).toEqual([120, 120]);
   });
 
   it('only a deletion of history waits for the scrub of a long log with the same text', async () => {
     asLongLog();
-    const { nodes, resume } = await activate(revenue(gross));
+    const { nodes, resume } = await deployHeld(revenue(gross));
     const [node] = nodes;
     const { value, index } = await node.run('total', null);
     const deleted = node.deleteHistory(index);
@@ -379,14 +363,5 @@ describe('in a cluster', () => {
     resume();
     await deleted;
     expect([value, await node.read(revenue().read as never)]).toEqual([100, 120]);
-  });
-
-  it('the rows stay if a reader cannot be rebuilt with them', async () => {
-    const { deploy, errors } = deployingCluster();
-    await (await deploy(release(revenue(), copy(true)))).run('order', 1);
-    const leader = await deploy(release(revenue(gross), copy(true)));
-    expect(await scrubbed(leader.store)).toMatchObject([{ state: 'different' }, { state: 'skipped' }]);
-    await leader.run('order', 2);
-    expect([copiesIn(leader.store), errors]).toMatchObject([[100, 220], [{ reason: 'FoldChanged' }]]);
   });
 });

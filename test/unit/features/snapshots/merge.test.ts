@@ -56,7 +56,7 @@ describe('a merge', () => {
     expect(store.stats().scrub).toMatchObject([{ state: 'verified' }]);
   });
 
-  it('falls back to the refusal of a snapshot whose rows violate a new unique index', async () => {
+  it('falls back to the refusal of rows that violate a new unique index', async () => {
     const folder = new LedgerFolder();
     const open = (unique: boolean) => {
       const items = table(z.object({ id: z.int(), code: z.int() }), {
@@ -73,7 +73,7 @@ describe('a merge', () => {
     await store.close();
     mergeAbove(1);
     const load = spyOn(LogTail.prototype, 'load');
-    await expect(open(true)).rejects.toThrow('the snapshot has two rows of items with byCode 0');
+    await expect(open(true)).rejects.toThrow('table items has two rows with the key 0 in the unique index byCode');
     expect(load).toHaveBeenCalledOnce();
   });
 });

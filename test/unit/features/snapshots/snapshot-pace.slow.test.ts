@@ -1,14 +1,11 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 
-import { commandOn } from '../../../../src/entries/commands.js';
-import { openNode } from '../../../../src/entries/fsm.js';
 import { openStore, table, type LogPlan } from '../../../../src/entries/index.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
 import { SnapshotPace } from '../../../../src/features/snapshots/snapshot-pace.js';
 import { snapshotsIn } from '../../../../src/storage/file/files/file-names.js';
 import { platform } from '../../../../src/platform/platform.js';
-import { localCluster } from '../../../../src/tools/testing/local-cluster.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { SimulatedDisk } from '../../../support/logs/simulated-disk.js';
 import { SimulatedHost } from '../../../support/logs/simulated-host.js';
@@ -22,7 +19,6 @@ const noteOf = (n: number) => ({ id: n % NOTES, text: String(n).padEnd(2 ** 17) 
 
 const Note = z.object({ id: z.number(), text: z.string() });
 const tables = { notes: table(Note, { primaryKey: 'id' }) };
-const commands = { put: commandOn(tables)(Note, (tx, note) => void tx.notes.put(note)) };
 
 /** Writes all notes, then updates one in each turn of the event loop while `save` runs. Returns the updates. */
 async function updatesDuring(put: (n: number) => Promise<unknown>, save: () => Promise<unknown>): Promise<number> {
@@ -82,19 +78,6 @@ describe('under a load that leaves no turn idle', () => {
     );
     // The last part and the description of the snapshot are stored after it is encoded.
     expect(updates).toBeLessThanOrEqual(5 * UPDATES_PER_MIB + 3 * 8);
-  });
-
-  it('limits the entries that a node applies during a snapshot of the replicated log', async () => {
-    const member = localCluster().member('n1');
-    const start = vi.spyOn(member, 'start');
-    await using node = await openNode({ tables, commands, mode: 'production', consensus: member });
-    const save = async () => {
-      const snapshot = await start.mock.calls[0]![0].snapshot();
-      for await (const _ of snapshot.persist()) await takeTurns();
-    };
-    const updates = await updatesDuring((n) => node.run('put', noteOf(n)), save);
-    // An entry has its note only once.
-    expect(updates).toBeLessThanOrEqual(5 * 2 * UPDATES_PER_MIB);
   });
 });
 

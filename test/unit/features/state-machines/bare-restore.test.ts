@@ -4,10 +4,19 @@ import { describe, expect, it } from 'vitest';
 import { avro } from '../../../../src/entries/avro.js';
 import { createStore, table } from '../../../../src/entries/index.js';
 import { decodeCommand, encodeCommand } from '../../../../src/fsm/command-encoding.js';
-import type { ReplicatedFsm } from '../../../../src/fsm/replicated-fsm.js';
-import { erasedLineageSequences } from '../../../../src/log/system-catalog/erased-lineages.js';
+import { planMachine } from '../../../../src/fsm/plan-machine.js';
+import { ReplicatedFsm } from '../../../../src/fsm/replicated-fsm.js';
+import { appendInternal } from '../../../../src/store/node/append-internal.js';
+import { OldNodeWrites } from '../../../../src/store/node/old-node-writes.js';
 import { errorOf, withCode } from '../../../support/assertions/thrown-errors.js';
-import { bytesOf, machine, put, tables, type RowMachine } from '../../../support/state-machines/row-machine.js';
+import {
+  bytesOf,
+  command,
+  machine,
+  put,
+  tables,
+  type RowMachine,
+} from '../../../support/state-machines/row-machine.js';
 
 type Options = Parameters<typeof machine>[0];
 
@@ -50,9 +59,16 @@ describe('a machine with a lineage', () => {
 
   it('takes a snapshot whose lineage an erasure has replaced, but not the reverse', async () => {
     const lineage = 'e'.repeat(32);
-    const erased = filled({ lineage });
-    const sequences = erasedLineageSequences({ lineage: 'jobs', offset: 3 }, lineage);
-    (erased as unknown as ReplicatedFsm).record({ index: 4, term: 1, outcome: 'accepted' }, 4, { sequences });
+    const { storeOptions, complete } = planMachine({
+      tables,
+      commands: { none: command(t.null, () => {}) },
+      lineage,
+    } as never);
+    const store = createStore(storeOptions);
+    const erased = new ReplicatedFsm(complete(store));
+    for (const index of [1, 2, 3]) erased.apply({ index, term: 1, data: erased.encode('none', null) });
+    const sequences = { [`memoir.setting.erased-lineage.${lineage}.jobs`]: 3 };
+    appendInternal(new OldNodeWrites(store).parts, { sequences }, { index: 4, term: 1, outcome: 'accepted' }, '4');
     const fsm = machine({ lineage: 'jobs' });
     await fsm.restore(await bytesOf(erased));
     expect(fsm.store.lineage).toBe(lineage);

@@ -4,9 +4,9 @@ import { z } from 'zod';
 import { commandOn } from '../../../../src/entries/commands.js';
 import { table, type MemoirError } from '../../../../src/entries/index.js';
 import { decodeCommand, encodeCommand } from '../../../../src/fsm/command-encoding.js';
-import { buildFsm } from '../../../../src/fsm/create-fsm.js';
 import type { AnyFsmOptions } from '../../../../src/fsm/fsm-options.js';
 import type { Hosting } from '../../../../src/fsm/plan-machine.js';
+import { buildFsm } from '../../../support/state-machines/planned-machine.js';
 
 const id = z.string();
 const tableOf = (fields: object, options: object = {}) =>
@@ -36,6 +36,10 @@ it.each([
 ])('a bare machine with %o refuses rows in a table that it lacks', async (options, advice) => {
   const error = { code: 'SchemaIncompatible', table: 'tokens', message: expect.stringContaining(advice) as string };
   await expect(warnings({ tables: { jobs }, ...options })).rejects.toMatchObject(error);
+});
+
+it('a bare machine has no effects', () => {
+  expect(() => buildFsm({ tables: stored, commands, effects: [] } as unknown as AnyFsmOptions)).toThrow('use openNode');
 });
 
 describe('a field that a bare machine does not define', () => {
@@ -126,8 +130,7 @@ it.each([
 });
 
 it('the machine of a node does not warn', async () => {
-  const hosting = { isActive: false, propose: () => Promise.resolve(), wait: () => Promise.resolve() };
-  expect(await warnings({ tables: { jobs } }, hosting)).toEqual([]);
+  expect(await warnings({ tables: { jobs } }, { release: undefined })).toEqual([]);
 });
 
 it('refuses the stored events of a type that is neither defined nor dropped', async () => {

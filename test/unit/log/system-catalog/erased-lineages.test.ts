@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 
 import { lineageAfterCrash } from '../../../../src/log/lineage.js';
-import { ErasedLineages, erasedLineageSequences } from '../../../../src/log/system-catalog/erased-lineages.js';
+import { ErasedLineages } from '../../../../src/log/system-catalog/erased-lineages.js';
 import { recoverySequences } from '../../../../src/log/system-catalog/recoveries.js';
 
 const FIRST = 'jobs.example';
@@ -10,9 +10,9 @@ const lineageOf = (digit: number) => lineageAfterCrash(FIRST, String(digit).repe
 /** A recovery at offset 5, an erasure after 10, a recovery at 20, and an erasure after 30. */
 const settings = new Map(
   Object.entries({
-    ...erasedLineageSequences({ lineage: lineageOf(3), offset: 30 }, lineageOf(4)),
+    [`memoir.setting.erased-lineage.${lineageOf(4)}.${lineageOf(3)}`]: 30,
     ...recoverySequences(lineageOf(2), 20),
-    ...erasedLineageSequences({ lineage: FIRST, offset: 10 }, lineageOf(2)),
+    [`memoir.setting.erased-lineage.${lineageOf(2)}.${FIRST}`]: 10,
     ...recoverySequences(lineageOf(1), 5),
   }),
 );

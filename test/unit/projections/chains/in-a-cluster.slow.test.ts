@@ -4,9 +4,7 @@ import { topN } from 'memoir/folds';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 
-import { buildFsm } from '../../../../src/fsm/create-fsm.js';
-import { oldRules } from '../../../../src/features/state-machines/recorded-rules.js';
-import { OLD_RULES, RELEASE } from '../../../../src/fsm/plan-machine.js';
+import { createFsm } from '../../../../src/fsm/create-fsm.js';
 import { scrubbed } from '../../../support/projections/revenue.js';
 import { hashesOf, testCluster, type TestNode } from '../../../support/state-machines/nodes.js';
 
@@ -42,7 +40,7 @@ function releaseOf(release: number) {
   });
   const top = topN({ name: 'top', version, of: tables, index: 'byPoints', n: 1 });
   const commands = { add: commandOn(tables)(row, (tx, card) => void tx.cards.put(card)) };
-  return { release, tables, commands, projections: [source, reader, top], activation: 'manual', scrub: false };
+  return { release, tables, commands, projections: [source, reader, top], scrub: false };
 }
 
 function derivedRows(db: unknown): unknown[] {
@@ -53,47 +51,42 @@ function derivedRows(db: unknown): unknown[] {
 it.each([
   ['blocking', false],
   ['online', true],
-])(
-  'an activation with %s rebuilds corrects readers, but `topN` only for a new version',
-  async (rebuild, hasFolders) => {
-    const { open, openThree } = testCluster({ hasFolders });
-    const optionsOf = (release: number) => ({ ...releaseOf(release), ...(rebuild === 'online' && { rebuild }) });
-    const nodes: TestNode[] = [...(await openThree(optionsOf(1)))];
-    async function restart(release: number): Promise<void> {
-      for (const [i, node] of nodes.entries()) {
-        await node.close();
-        nodes[i] = await open(`n${i + 1}`, { ...optionsOf(release), previous: optionsOf(release - 1) });
-      }
+])('a deploy with %s rebuilds corrects readers and `topN`', async (rebuild, hasFolders) => {
+  const { open, openThree } = testCluster({ hasFolders });
+  const optionsOf = (release: number) => ({ ...releaseOf(release), ...(rebuild === 'online' && { rebuild }) });
+  const nodes: TestNode[] = [...(await openThree(optionsOf(1)))];
+  async function restart(release: number): Promise<void> {
+    for (const [i, node] of nodes.entries()) {
+      await node.close();
+      nodes[i] = await open(`n${i + 1}`, optionsOf(release));
     }
-    async function expectRows(rows: readonly unknown[]): Promise<void> {
-      for (const node of nodes) expect(await node.read(derivedRows)).toEqual(rows);
-      expect((await hashesOf(...nodes)).size).toBe(1);
-    }
-    const ada = { id: 'ada', points: 5 };
-    await nodes[0]!.run('add', { ...ada, note: 'call' });
+  }
+  async function expectRows(rows: readonly unknown[]): Promise<void> {
+    for (const node of nodes) expect(await node.read(derivedRows)).toEqual(rows);
+    expect((await hashesOf(...nodes)).size).toBe(1);
+  }
+  const ada = { id: 'ada', points: 5 };
+  await nodes[0]!.run('add', { ...ada, note: 'call' });
 
-    await restart(2);
-    await nodes[0]!.activate();
-    const rebuilt = [
-      { id: 'insert', points: 10 },
-      { rank: 1, row: ada },
-    ];
-    await expectRows(rebuilt);
-    await restart(2);
-    await expectRows(rebuilt);
+  await restart(2);
+  for (const node of nodes) await node.waitForRebuilds();
+  const rebuilt = [
+    { id: 'insert', points: 10 },
+    { rank: 1, row: { ...ada, text: 'call' } },
+  ];
+  await expectRows(rebuilt);
+  await restart(2);
+  await expectRows(rebuilt);
 
-    await restart(3);
-    await nodes[0]!.activate();
-    await expectRows([
-      { id: 'insert', points: 10 },
-      { rank: 1, row: { ...ada, text: 'call' } },
-    ]);
-  },
-);
+  await restart(3);
+  for (const node of nodes) await node.waitForRebuilds();
+  await expectRows(rebuilt);
+});
 
 /** Release 2 corrects a rate. `peak` remembers the highest value that it has seen, and `top` copies that. */
-function chainOf(release: number, from: 'rows' | 'log' = 'rows', rate = release === 1 ? 100 : 1, source = scores) {
-  const cards = { cards: source };
+function chainOf(release: number, from: 'rows' | 'log' = 'rows') {
+  const rate = release === 1 ? 100 : 1;
+  const cards = { cards: scores };
   const add = commandOn(cards)(Card, (tx, card) => void tx.cards.put(card));
   const priced = projection({
     name: 'priced',
@@ -130,7 +123,7 @@ async function upgraded(from: 'rows' | 'log', options: object = {}, hasFolders =
   const first = await open('n1', chainOf(1, from));
   await first.run('add', { id: 'a', points: 5 });
   await first.close();
-  const next = { ...chainOf(2, from), previous: chainOf(1, from), activation: 'manual', ...options };
+  const next = { ...chainOf(2, from), ...options };
   return { node: await open('n1', next), open: (id: string) => open(id, next) };
 }
 
@@ -138,10 +131,10 @@ it.each([
   ['rows', {}, false],
   ['rows', {}, true],
   ['rows', { rebuild: 'online' }, true],
+  ['log', {}, true],
   ['log', { rebuild: 'online' }, true],
 ] as const)('rebuilds a chain of readers from %s, with %j (folders: %s)', async (from, options, hasFolders) => {
   const { node, open } = await upgraded(from, options, hasFolders);
-  await node.activate();
   await node.waitForRebuilds();
   const joined = await open('n2');
   await node.close();
@@ -150,16 +143,10 @@ it.each([
   expect((await hashesOf(...nodes)).size).toBe(1);
 });
 
-it('refuses a release that would leave a reader from the log as it is', async () => {
-  const activated = upgraded('log').then(({ node }) => node.activate());
-  await expect(activated).rejects.toThrow(/peak reads one that is rebuilt.*rebuild: 'online'.*skipBackfill/);
-});
-
 it.each([{}, { rebuild: 'online' }])('keeps the readers in `skipBackfill` for good, with %j', async (options) => {
   const reports: string[] = [];
   const onError = ({ message }: Error) => void reports.push(message);
   const { node } = await upgraded('log', { ...options, skipBackfill: ['peak', 'top'], scrub: true, onError });
-  await node.activate();
   await node.waitForRebuilds();
   await scrubbed(node.store);
   expect(node.store.stats().scrub!.map(({ reason }) => reason)).toEqual([undefined, 'NoBackfill', 'NoBackfill']);
@@ -172,7 +159,7 @@ describe('a bare machine', () => {
   function machineOf(number: number, options: object = {}, count = 3) {
     const { tables, commands, projections } = chainOf(number, 'log');
     const all = { tables, commands, projections: projections.slice(0, count), lineage: 'x', onError() {}, ...options };
-    return buildFsm(all as never);
+    return createFsm({ ...(all as object), tables, commands });
   }
   function propose(fsm: ReturnType<typeof machineOf>, entries: Iterable<Uint8Array>): void {
     for (const data of entries) fsm.apply({ index: fsm.appliedIndex + 1, term: 1, data });
@@ -204,35 +191,4 @@ describe('a bare machine', () => {
       expect([later.store.read(peaks), later.stateHash()]).toEqual([rows, fsm.stateHash()]);
     }
   });
-});
-
-it.each([
-  [1, [2, 2]],
-  [100, [500, 500]],
-])(
-  'rebuilds the readers after a new default only if the rows of their source change (rate: %i)',
-  async (rate, rows) => {
-    const { open } = testCluster({ hasFolders: true });
-    const first = await open('n1', chainOf(1));
-    for (const points of [5, 2]) await first.run('add', { id: 'a', points });
-    await first.close();
-    const wider = table(Card.extend({ isNew: z.boolean() }), {
-      primaryKey: 'id',
-      fields: { isNew: { default: false } },
-    });
-    const node = await open('n1', { ...chainOf(1, 'rows', rate, wider), release: 2, previous: chainOf(1) });
-    await node.waitForRelease();
-    expect(await node.read(peaks)).toEqual(rows);
-  },
-);
-
-it('lets readers only fold the difference in a release with the rules of 0.12', async () => {
-  const { node } = await upgraded('rows');
-  await node.read(() => undefined);
-  const { release, ...definitions } = chainOf(2);
-  const rules = oldRules({}, { development: true });
-  const hosting = { isActive: true, propose: () => Promise.resolve(), wait: () => Promise.resolve() };
-  using fsm = buildFsm({ ...definitions, [RELEASE]: release, [OLD_RULES]: rules } as never, hosting);
-  await fsm.restore(await node.store.snapshot().toBytes());
-  expect(fsm.store.read(peaks)).toEqual([500, 500]);
 });

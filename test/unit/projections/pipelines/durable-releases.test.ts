@@ -103,7 +103,7 @@ it('rebuilds the states in a cluster if a field of an event is renamed', async (
   const old = await openNode({ ...previous, log: folder.log, consensus: cluster.member('a') });
   await old.run('emit', ['Priced', { amount: 3 }]);
   await old.close();
-  const next = { ...withCommands(renamed()), release: 2, previous, rebuild: 'online' } as const;
+  const next = { ...withCommands(renamed()), rebuild: 'online' } as const;
   await using node = await openNode({ ...next, log: folder.log, consensus: cluster.member('a') });
   await node.waitForRelease();
   await node.waitForRebuilds();

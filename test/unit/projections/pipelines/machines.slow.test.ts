@@ -8,7 +8,7 @@ import { z } from 'zod';
 
 import { errorOf } from '../../../support/assertions/thrown-errors.js';
 import { deployingCluster } from '../../../support/state-machines/deploys.js';
-import { hashesOf, testCluster } from '../../../support/state-machines/nodes.js';
+import { hashesOf } from '../../../support/state-machines/nodes.js';
 import {
   events,
   keyed,
@@ -100,8 +100,8 @@ it('finds no hidden state in a `durable.scan` that runs through the switch of th
   expect(sumOf(machine.store.now())).toBe(3);
 });
 
-it('the nodes of a cluster accept every command, and refuse reads until a release corrects the pipeline', async () => {
-  const { deploy, nodes, errors } = deployingCluster(['n1', 'n2', 'n3']);
+it('a cluster refuses a command that finds hidden state, as a store does, until a release corrects it', async () => {
+  const { deploy, nodes } = deployingCluster(['n1', 'n2', 'n3']);
   const release = (pipe: Pipe, version: number) => ({
     tables: { users },
     events,
@@ -109,57 +109,9 @@ it('the nodes of a cluster accept every command, and refuse reads until a releas
     projections: [pipeline({ name: 'totals', version, sources: { users }, events, tables, pipe })],
   });
   const first = await deploy(release(unseeded, 1));
-  for (const sum of [3, 4, 5]) await first.run('pay', sum);
-  expect(await first.run('total', null)).toMatchObject({ value: 5 });
-  for (const node of nodes) await expect(node.read(sumOf)).rejects.toMatchObject(refused);
+  await first.run('pay', 3);
+  await expect(nodes[1]!.run('pay', 4)).rejects.toThrow('keeps state outside its tables');
+  await (await deploy(release(keyed, 2))).run('pay', 1);
+  expect(await Promise.all(nodes.map((node) => node.read(sumOf)))).toEqual([4, 4, 4]);
   expect((await hashesOf(...nodes)).size).toBe(1);
-  expect(errors.map(({ node, reason }) => `${node} ${reason}`).sort()).toEqual(
-    ['n1', 'n2', 'n3'].map((id) => `${id} HiddenState`),
-  );
-
-  const second = await deploy({ ...release(keyed, 2), rebuild: 'online' });
-  await second.waitForRebuilds();
-  await second.run('pay', 1);
-  expect(await Promise.all(nodes.map((node) => node.read(sumOf)))).toEqual([13, 13, 13]);
-});
-
-it('the nodes of a cluster erase alike if only some have found the state', async () => {
-  const setup = testCluster({ hasFolders: true });
-  const join = command(z.string(), (tx, id) => void tx.users.put({ id, city: 'York' }));
-  // The scrub would find the state again after the restart.
-  const options = {
-    tables: { users },
-    events,
-    commands: { ...commands, join },
-    projections: [totalsOf(unseeded)],
-    scrub: false,
-  };
-  const [n1, n2, stopped] = await setup.openThree(options);
-  await n1.run('join', 'u1');
-  for (const sum of [3, 4]) await n1.run('pay', sum);
-  await expect(stopped.read(sumOf)).rejects.toMatchObject(refused);
-  await stopped.close();
-  const n3 = await setup.open('n3', options);
-  await n1.erase({ table: 'users', key: 'u1' } as never);
-  expect(await n3.run('total', null)).toMatchObject({ value: 4 });
-  expect((await hashesOf(n1, n2, n3)).size).toBe(1);
-});
-
-it('a restarted node refuses reads from its start', async () => {
-  const setup = testCluster({ hasFolders: true });
-  const options = { tables: { users }, events, commands, projections: [totalsOf(unseeded)], mode: 'production' };
-  const first = await setup.open('n1', options);
-  for (const sum of [3, 4, 5]) await first.run('pay', sum);
-  await first.close();
-  const node = await setup.open('n1', options);
-  expect(errorOf(() => sumOf(node.store.now()))).toMatchObject(refused);
-  expect(await node.run('total', null)).toMatchObject({ value: 5 });
-});
-
-it('a node keeps the history in which it would find the state again', async () => {
-  const options = { tables: { users }, events, commands, projections: [totalsOf(unseeded)], mode: 'production' };
-  const node = await testCluster({ hasFolders: true }).open('n1', options);
-  for (const sum of [3, 4, 5]) await node.run('pay', sum);
-  await expect(node.deleteHistory(node.store.head, { timeoutMs: 300 })).rejects.toThrow('needs the history');
-  expect(node.store.retainedFrom).toBe(1);
 });

@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 
@@ -12,7 +12,8 @@ import { readBackup } from '../../../../src/storage/s3/head.js';
 import { localCluster } from '../../../../src/tools/testing/local-cluster.js';
 import { idsIn, openPeople, people } from '../../../support/logs/backups.js';
 import { Machine, MemoryBucket } from '../../../support/logs/memory-bucket.js';
-import { idsOf, testCluster, v1, v2 } from '../../../support/state-machines/nodes.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
+import { idsOf, testCluster, v2 } from '../../../support/state-machines/nodes.js';
 
 async function add(machine: Machine, count: number, { name = 'Person', hasSnapshot = false } = {}) {
   await using program = await openPeople(machine.log({ segmentBytes: 1 }));
@@ -330,7 +331,7 @@ it('refuses a server that ignores conditions', async () => {
   await expect(machine.writer(bucket).update()).rejects.toThrow('ignores If-Match');
 });
 
-it('follows a node through an activation and a deletion of history', async () => {
+it('follows a node through a deploy and a deletion of history', async () => {
   const { open, root } = testCluster({ hasFolders: true });
   const bucket = new MemoryBucket();
   const writer = new Machine().writer(bucket, { host: nodeHost(), dir: join(root, 'n1') });
@@ -342,22 +343,19 @@ it('follows a node through an activation and a deletion of history', async () =>
   };
   let node = await open('n1');
   for (const id of ['a', 'secret']) await node.run('add', { id, name: id });
-  // This saves a snapshot, which the activation replaces.
   await node.deleteHistory((await node.run('count', null)).index);
   await node.close();
   await writer.update();
-  node = await open('n1', { ...v2, previous: v1 });
+  node = await open('n1', v2);
   await node.waitForRelease();
   await node.close();
   await writer.update();
-  expect(await restore('activated')).toEqual(['a', 'secret']);
-  const snapshot = readdirSync(join(root, 'n1')).findLast((name) => name.startsWith('snapshot-'))!;
-  expect(readFileSync(join(root, 'activated', snapshot))).toEqual(readFileSync(join(root, 'n1', snapshot)));
-  node = await open('n1', { ...v2, previous: v1 });
+  expect(await restore('deployed')).toEqual(['a', 'secret']);
+  node = await open('n1', v2);
   await node.run('count', null);
   await node.close();
   await writer.update();
-  node = await open('n1', { ...v2, previous: v1 });
+  node = await open('n1', v2);
   await node.deleteHistory((await node.run('remove', 'secret')).index);
   expect(await writer.update()).toMatchObject({ isReplaced: true, lost: [{ generation: 1 }] });
   expect(bucket.text).not.toContain('secret');
@@ -367,15 +365,10 @@ it('follows a node through an activation and a deletion of history', async () =>
   expect(await restore('deleted')).toEqual(['a', 'b']);
 });
 
-it('refuses a node whose newest snapshot is damaged, as backups to folders do', async () => {
-  const { open, root } = testCluster({ hasFolders: true });
+it('refuses a node of memoir 0.13 whose newest snapshot is damaged, as backups to folders do', async () => {
+  const root = testFolder();
   const dir = join(root, 'n1');
-  let node = await open('n1');
-  await node.run('add', { id: 'a', name: 'a' });
-  await node.close();
-  node = await open('n1', { ...v2, previous: v1 });
-  await node.waitForRelease();
-  await node.close();
+  cpSync(join(import.meta.dirname, '../../../compatibility/golden/node'), dir, { recursive: true });
   const newest = readdirSync(dir).findLast((name) => name.startsWith('snapshot-'))!;
   const bytes = readFileSync(join(dir, newest));
   bytes[bytes.length - 20]! ^= 1;

@@ -87,11 +87,11 @@ describe("the plan for a cluster's node lists the projections that the cluster r
   const tables = { ...copyTables, ...sessionTables() };
   const commands = { order: commandOn(tables)(z.string(), (tx, id) => void tx.orders.insert({ id, release: 0 })) };
 
-  async function planAndActivate(first: object, second: object) {
+  async function planAndDeploy(first: object, second: object) {
     const { deploy, log } = deployingCluster();
     const old = await deploy({ tables, commands, ...first });
     await old.run('order', 'o1');
-    await old.consensus.compact(old.status().appliedIndex);
+    await old.close();
     const plan = await planRelease({ tables, ...second, log, onError: ignore });
     const node = await deploy({ tables, commands, ...second, scrub: false, onError: ignore });
     await node.waitForRebuilds();
@@ -107,7 +107,7 @@ describe("the plan for a cluster's node lists the projections that the cluster r
   ])('for %s', async (_, copies, rebuild, expected) => {
     const options = rebuild === 'online' ? { rebuild } : { skipBackfill: expected === 'a' ? ['b', 'c'] : [] };
     const second = { projections: copiesIn(2, copies, 'a'), ...options };
-    const { plan, planned, view } = await planAndActivate({ projections: copiesIn(1, copies) }, second);
+    const { plan, planned, view } = await planAndDeploy({ projections: copiesIn(1, copies) }, second);
     expect([planned, builtBy(2, view)]).toEqual([[...expected], [...expected]]);
     // The second release changes every fold, but only one version.
     const isOfFold = (warning: string): boolean => warning.includes('has wrong rows');
@@ -118,22 +118,23 @@ describe("the plan for a cluster's node lists the projections that the cluster r
     expect(kept).toEqual(expected === 'a' ? ['b', 'c'] : []);
   });
 
-  it('for readers whose history is not retained, which prevent the activation', async () => {
+  it('for readers whose history is not retained, which are left as they are', async () => {
     const { deploy, log } = deployingCluster();
     const old = await deploy({ tables, commands, projections: copiesIn(1, firstOfRows) });
     await old.run('order', 'o1');
     await old.deleteHistory((await old.run('order', 'o2')).index);
     const second = { tables, projections: copiesIn(2, firstOfRows, 'a'), rebuild: 'online', onError: ignore } as const;
     const plan = await planRelease({ ...second, log });
-    const problem = 'lacks the history to build the projection b';
-    expect([plan.problems, buildsIn(plan)]).toEqual([[expect.stringContaining(problem)], []]);
-    await expect(deploy({ ...second, commands })).rejects.toThrow(problem);
+    expect([plan.problems, buildsIn(plan)]).toEqual([[], ['a']]);
+    const node = await deploy({ ...second, commands, scrub: false });
+    await node.waitForRebuilds();
+    expect(builtBy(2, node.store.now() as unknown as Db)).toContain('a');
   });
 
   it('for other options with the same version', async () => {
     const counted = groupBy({ name: 'sizes', of: copyTables, by: 'id', measures: { n: count() } });
     const summed = groupBy({ name: 'sizes', of: copyTables, by: 'id', measures: { n: sum('release') } });
-    const { planned, view } = await planAndActivate({ projections: [counted] }, { projections: [summed] });
+    const { planned, view } = await planAndDeploy({ projections: [counted] }, { projections: [summed] });
     expect([planned, view['sizes']!.get('o1')]).toEqual([['sizes'], { id: 'o1', n: 0 }]);
   });
 });

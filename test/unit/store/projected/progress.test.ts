@@ -1,13 +1,13 @@
 import { inspect } from 'node:util';
 
-import { pipeline, put } from 'memoir/folds';
+import { put } from 'memoir/folds';
 import { projection, readAt, readSnapshot, timeline } from 'memoir';
 import { metrics } from 'memoir/metrics';
 import { queryOn } from 'memoir/query';
 import { filter, firstValueFrom, from, lastValueFrom, map, Subject, tap, type Observable } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 
-import { fakeNode, tables as ofNode } from '../../../support/state-machines/replaced-machines.js';
+import { testCluster, v1 } from '../../../support/state-machines/nodes.js';
 import { events, payments, paymentStore, tables, totalsOf, users } from '../../../support/stores/payment-pipelines.js';
 import { eraseAsAdvised } from '../../../support/stores/erase-as-advised.js';
 
@@ -246,63 +246,26 @@ it.each(['rows', 'log'] as const)('parked entries of a fold from %s keep nothing
   expect(parked()).not.toContain('York');
 });
 
-it('a node lists a projection that an activation has stopped, also after the next activation', async () => {
-  const node = fakeNode();
-  let isBroken = false;
-  const notes = pipeline({
-    name: 'copies',
-    from: 'rows',
-    sources: { notes: ofNode.notes },
-    tables: { copies: ofNode.notes },
-    pipe({ changes, saved }) {
-      if (isBroken) throw new Error('broken');
-      return changes.pipe(map(({ key }) => put(saved.copies, { id: key })));
-    },
-  });
-  node.run('note', 'a');
-  const report = await node.store.project(notes);
-  await node.activate();
-  node.run('note', 'b');
-  await report.waitFor(2);
-  expect(node.store.stats().subscribers).toEqual([{ kind: 'project', label: 'copies', offset: 2, lag: 0 }]);
-  isBroken = true;
-  for (const lag of [1, 2]) {
-    await node.activate();
-    node.run('note', `${lag}`);
-    await expect.poll(() => node.store.stats().subscribers).toMatchObject([{ lag, isStopped: true }]);
-    expect(report.lag).toBe(lag);
-    await expect(report.asOf(new Date('9999-01-01'))).rejects.toMatchObject(STOPPED);
-    expect(() => report.now()).toThrow(expect.objectContaining(STOPPED) as Error);
-  }
-  report.close();
-  expect(node.store.stats().subscribers).toEqual([]);
-  node.close();
-});
-
-it.each(['a batch', 'an activation'])('on a node, a projection and its follower stop at %s', async (cause) => {
-  const node = fakeNode();
-  let isBroken = false;
+it('on a node, a projection and its follower stop at a batch that it cannot fold', async () => {
+  const node = await testCluster().open('n1');
   const copy = projection({
     name: 'copy',
     from: 'rows',
-    sources: { notes: ofNode.notes },
+    sources: v1.tables,
     tables,
     on: {
-      changes: { notes: (tx, { key }) => void tx.totals.put({ user: key, sum: isBroken ? (key as never) : 1 }) },
+      changes: { jobs: (tx, { key }) => void tx.totals.put({ user: key, sum: key === 'a' ? 1 : (key as never) }) },
     },
   });
-  node.run('note', 'a');
+  await node.run('add', { id: 'a', name: 'web' });
   const report = await node.store.project(copy, { retry: { times: 0 } });
   const inner = await report.project(copies);
   const ends = [report.live(() => 0), inner.live(() => 0)].map((live) => lastValueFrom(live).catch(String));
-  isBroken = true;
-  if (cause === 'a batch') node.run('note', 'b');
-  else await node.activate();
+  await node.run('add', { id: 'b', name: 'mail' });
   for (const end of ends) expect(await end).toContain('copy cannot fold');
   for (const one of [report, inner]) {
     expect(() => one.now()).toThrow(expect.objectContaining(STOPPED) as Error);
     await expect(one.waitFor(1)).rejects.toThrow('copy cannot fold');
     one.close();
   }
-  node.close();
 });

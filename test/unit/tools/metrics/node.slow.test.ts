@@ -14,13 +14,11 @@ import { testFolder } from '../../../support/folders/temporary-folders.js';
 const tables = { jobs: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
 const events = { Due: t.strict({ id: t.string }) };
 const command = commandOn(tables, events);
-const recurse = (): number => recurse() + 1;
 const commands = {
   add: command(t.string, (tx, id) => {
     tx.emit('Due', tx.jobs.put({ id }));
     schedule(tx, 'Due', { id }, { at: tx.at + 3_600_000 });
   }),
-  halt: command(t.null, recurse),
 };
 
 async function start() {
@@ -44,10 +42,10 @@ async function start() {
 it('reports the store, the node, and what is known of the members', async () => {
   const { node, text } = await start();
   const members = [
-    { id: 'b', isVoter: true, isReachable: true, lag: 4, clockSkewMs: -1500, agreement: 'agrees' as const },
+    { id: 'b', isVoter: true, isReachable: true, lag: 4, clockSkewMs: -1500 },
     { id: 'c', isVoter: true, isReachable: false },
   ];
-  const status = { ...node.status(), state: 'running', leader: 'b', appliedIndex: 9, divergedAt: 8, members } as const;
+  const status = { ...node.status(), state: 'running', leader: 'b', appliedIndex: 9, members } as const;
   vi.spyOn(node, 'status').mockReturnValue({ ...status, certificateExpiresAt: 7000 });
   expect(text()).toContain('memoir_table_rows{table="jobs"} 1');
   expect(text().match(/^memoir_(node_(?!state)|member).*/gm)).toEqual([
@@ -55,14 +53,9 @@ it('reports the store, the node, and what is known of the members', async () => 
     'memoir_node_has_leader 1',
     'memoir_node_applied_index 9',
     'memoir_node_release 1',
-    'memoir_node_diverged 1',
     'memoir_node_certificate_expiry_timestamp_seconds 7',
     'memoir_member_reachable{member="b"} 1',
     'memoir_member_reachable{member="c"} 0',
-    'memoir_member_agreement{member="b",agreement="agrees"} 1',
-    'memoir_member_agreement{member="b",agreement="diverged"} 0',
-    'memoir_member_agreement{member="b",agreement="disputed"} 0',
-    'memoir_member_agreement{member="b",agreement="unconfirmed"} 0',
     'memoir_member_lag_entries{member="b"} 4',
     'memoir_member_clock_skew_seconds{member="b"} -1.5',
   ]);
@@ -76,12 +69,10 @@ it('omits the members without a leader', async () => {
   expect(text()).not.toContain('memoir_member');
 });
 
-it('works while the node replaces its machine, and after it has halted or closed', async () => {
+it('works while the node swaps its folder, and after it has closed', async () => {
   const { node, text } = await start();
   const restored = node.restore(await node.store.snapshot().toBytes()).then(() => true);
   while (!(await Promise.race([restored, setImmediate(false)]))) expect(text()).toContain('memoir_node_release 1');
-  await expect(node.run('halt', null)).rejects.toThrow('halted');
-  expect(text()).toContain('memoir_node_state{state="halted"} 1');
   await node.close();
   expect(text()).toContain('memoir_node_state{state="closed"} 1');
 });

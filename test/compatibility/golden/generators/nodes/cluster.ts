@@ -9,7 +9,7 @@ import { commandOn } from '../../../../../src/entries/commands.js';
 import { openNode } from '../../../../../src/entries/fsm.js';
 import { table } from '../../../../../src/entries/index.js';
 import { fileLog } from '../../../../../src/entries/log-file.js';
-import { recoveryEntry } from '../../../../../src/fsm/host/applying/recovery.js';
+import { recoveryEntry } from '../../../../../src/fsm/node/replication/messages.js';
 import { recordingCluster } from './node.js';
 
 const tables = { jobs: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
@@ -27,7 +27,7 @@ async function write(dir: string): Promise<void> {
   const options = { consensus, environment: 'golden', log: fileLog({ dir: join(dir, 'node') }) };
   /** Adds a job, and leaves time for the entries with positions and digests. */
   const openAndAdd = async (release: typeof local, id: string, rejectEntries = '') => {
-    const node = await openNode({ ...release, ...options, rejectEntries });
+    const node = await openNode({ ...release, ...options, ...({ rejectEntries } as object) });
     await node.waitForRelease();
     node.store.changes({ name: 'broker', from: 'now' }).subscribe(({ ack }) => ack());
     if (release === shared) node.store.changes({ name: 'search', initial: true }).subscribe(({ ack }) => ack());

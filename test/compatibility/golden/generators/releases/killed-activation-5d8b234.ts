@@ -16,9 +16,14 @@ import type * as Fsm from '../../../../../src/entries/fsm.js';
 import * as index from '../../../../../src/entries/index.js';
 import type * as File from '../../../../../src/entries/log-file.js';
 import type * as Testing from '../../../../../src/entries/testing.js';
-import { NODE, type NodeInternals } from '../../../../../src/fsm/host/node-internals.js';
-import type { NodeMachine } from '../../../../../src/fsm/host/state/node-machines.js';
+import { NODE } from '../../../../../src/fsm/node/node-internals.js';
 import { nodeHost } from '../../../../../src/storage/file/host/node-host.js';
+
+/** What a node of 0.10 had beyond today's. */
+interface OldNode {
+  activate(): Promise<void>;
+  readonly [NODE]: { readonly machines: { readonly current: { readonly folder: { saveSnapshot(): Promise<void> } } } };
+}
 
 const Amount = z.object({ id: z.string(), cents: z.int() });
 const events = { Paid: Amount };
@@ -75,7 +80,7 @@ async function write(target: string, checkout: string): Promise<void> {
   const second = program(old);
   const open = (id: string, options: object, consensus: Fsm.ConsensusPlan, host = {}) => {
     const log = old.fileLog({ dir: join(root, id), snapshotEvery: { batches: 1 }, host });
-    return old.openNode({ ...(options as typeof second), activation: 'manual', consensus, log });
+    return old.openNode({ ...({ ...options, activation: 'manual' } as object as typeof second), consensus, log });
   };
   const first = [await open('a', second.previous, recording), await open('b', second.previous, cluster.member('b'))];
   await first[0]!.run('pay', { id: 'a', cents: 3 });
@@ -84,9 +89,9 @@ async function write(target: string, checkout: string): Promise<void> {
   const a = await open('a', second, recording);
   const b = await open('b', second, cluster.member('b'), { disk });
   // Closing the old store saves a snapshot only after 256 KiB. This call saves the same one in a small folder.
-  const { folder } = (b as unknown as { [NODE]: NodeInternals })[NODE].machines.current as NodeMachine;
-  b.store.changes().subscribe(({ meta }) => meta['command'] === 'memoir.activate' && void folder!.saveSnapshot());
-  await a.activate();
+  const { folder } = (b as unknown as OldNode)[NODE].machines.current;
+  b.store.changes().subscribe(({ meta }) => meta['command'] === 'memoir.activate' && void folder.saveSnapshot());
+  await (a as unknown as OldNode).activate();
   while (a.status().rebuilds !== undefined) await new Promise((resolve) => setTimeout(resolve, 10));
   await a.run('pay', { id: 'b', cents: 4 });
   const hash = await b.read(() => b.stateHash());

@@ -28,19 +28,12 @@ async function clusterWith(first: object) {
   const offsets: number[] = [];
   const releases: object[] = [];
   const leader = () => nodes.find((node) => node.status().id === node.status().leader)!;
-  const start = (id: string) =>
-    open(id, {
-      ...releases.at(-1),
-      previous: releases.at(-2),
-      activation: 'manual',
-      keep: { batches: 2 },
-      retain: 'all',
-    });
+  const start = (id: string) => open(id, { ...releases.at(-1), keep: { batches: 2 }, retain: 'all' });
 
   async function restart(): Promise<void> {
     for (const node of nodes.splice(0)) await node.close();
     for (const id of IDS) nodes.push(await start(id));
-    await hashesOf(...nodes);
+    for (const node of nodes) await node.waitForRelease();
   }
   async function install(definitions: object): Promise<void> {
     releases.push({ ...sales, commands, ...definitions, release: releases.length + 1 });
@@ -48,7 +41,6 @@ async function clusterWith(first: object) {
   }
   async function deploy(definitions: object): Promise<void> {
     await install(definitions);
-    await leader().activate();
     for (const node of nodes) await node.waitForRebuilds();
   }
   async function sell(cents: number): Promise<void> {
@@ -106,7 +98,7 @@ describe('the recomputed past of nodes', () => {
     await deploy(online(2));
     await nodes.pop()!.close();
     await sell(300);
-    for (const node of nodes) await node.consensus.compact(await node.read(() => node.status().appliedIndex));
+    for (const node of nodes) await node.read(() => undefined).then(() => node.consensus.compact(Infinity));
     nodes.push(await start('n3'));
     await sell(4000);
     await expectPast([642, 8642]);

@@ -13,7 +13,7 @@ import {
   seen,
   servedDesk,
 } from '../../../../support/servers/served-desk.js';
-import { servedNode, upgradedNode } from '../../../../support/servers/served-node.js';
+import { servedNode, singleNode } from '../../../../support/servers/served-node.js';
 import { member, serveTeams, teamTables } from '../../../../support/servers/served-teams.js';
 
 const query = queryOn(deskTables);
@@ -203,7 +203,7 @@ describe('the grant of the past applies to routes and readAs', () => {
 
   it('of a node', async () => {
     const add = commandOn(teamTables)(t.string, (tx, id) => void tx.notes.insert({ id }), { allow: true });
-    const node = await upgradedNode({ tables: { notes: teamTables.notes }, commands: { add } });
+    const node = await singleNode({ tables: { notes: teamTables.notes }, commands: { add } });
     const { handler } = servedNode(node, { access, commands: { add } });
     await handler.run('add', 'first' as never, { user: ada });
     const { head } = node.store;

@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { table } from 'memoir';
 import { commandOn } from 'memoir/commands';
-import { openNode } from 'memoir/fsm';
+import { openNode, type ConsensusPlan } from 'memoir/fsm';
 import { queryOn } from 'memoir/query';
 import { serve, sessionTables } from 'memoir/server';
 import { localCluster } from 'memoir/testing';
@@ -9,18 +9,32 @@ import { expect, it, onTestFinished } from 'vitest';
 
 const tables = { stamps: table(t.strict({ at: t.number }), { primaryKey: 'at' }), ...sessionTables() };
 const commands = {
-  stamp: commandOn(tables)(t.null, (tx) => void tx.stamps.insert({ at: Date.now() }), { allow: true }),
+  stamp: commandOn(tables)(t.null, (tx) => void tx.stamps.insert({ at: tx.at }), { allow: true }),
 };
 const user = { id: 'ada' };
-const message = expect.stringContaining('Date.now') as string;
-const withCause = (code: string) => ({ code, message, cause: { message } });
+const message = expect.stringContaining('raftd has died') as string;
+const halt = { code: 'LogRefused', message, cause: { message } };
 
+/** A node whose consensus library fails at the first command. */
 async function start() {
   const onError = () => undefined;
-  const node = await openNode({ tables, commands, consensus: localCluster().member('a'), onError });
+  let isBroken = false;
+  const consensus: ConsensusPlan = {
+    async start(listener) {
+      const member = await localCluster().member('a').start(listener);
+      const propose = member.propose.bind(member);
+      member.propose = (...given) => {
+        if (!isBroken) return propose(...given);
+        queueMicrotask(() => listener.onFailure(new Error('raftd has died')));
+        return new Promise(() => undefined);
+      };
+      return member;
+    },
+  };
+  const node = await openNode({ tables, commands, consensus, onError });
   onTestFinished(() => node.close());
-  await node.activate();
-  await node.read(() => undefined);
+  await node.waitForRelease();
+  isBroken = true;
   const handler = serve(node, {
     commands,
     access: { stamps: { read: true } },
@@ -32,15 +46,15 @@ async function start() {
 
 it('tells the callers of a node why it has halted', async () => {
   const { node } = await start();
-  await expect(node.run('stamp', null)).rejects.toMatchObject(withCause('OutcomeUnknown'));
-  await expect(node.run('stamp', null)).rejects.toMatchObject(withCause('LogRefused'));
+  await expect(node.run('stamp', null)).rejects.toMatchObject({ code: 'OutcomeUnknown' });
+  await expect(node.run('stamp', null)).rejects.toMatchObject(halt);
 });
 
 it('tells in-process callers of the server handler why the node has halted', async () => {
   const { handler } = await start();
-  await expect(handler.run('stamp', null, { user })).rejects.toMatchObject(withCause('OutcomeUnknown'));
-  await expect(handler.run('stamp', null, { user })).rejects.toMatchObject(withCause('LogRefused'));
-  await expect(handler.readAs(user, queryOn(tables)('stamps'))).rejects.toMatchObject(withCause('LogRefused'));
+  await expect(handler.run('stamp', null, { user })).rejects.toMatchObject({ code: 'OutcomeUnknown' });
+  await expect(handler.run('stamp', null, { user })).rejects.toMatchObject(halt);
+  await expect(handler.readAs(user, queryOn(tables)('stamps'))).rejects.toMatchObject(halt);
 });
 
 it('does not tell clients', async () => {
@@ -50,6 +64,6 @@ it('does not tell clients', async () => {
   for (const code of ['OutcomeUnknown', 'NodeHalted']) {
     const text = await (await handler(new Request('http://localhost/commands', init))).text();
     expect(text).toContain(code);
-    expect(text).not.toContain('Date.now');
+    expect(text).not.toContain('raftd');
   }
 });

@@ -1,43 +1,53 @@
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
 
 import { connect } from '../../../../../src/entries/client.js';
-import { commandOn } from '../../../../../src/entries/commands.js';
-import { openNode, type NodeStatus } from '../../../../../src/entries/fsm.js';
-import { MemoirError, table } from '../../../../../src/entries/index.js';
+import { commandOn, Rejection } from '../../../../../src/entries/commands.js';
+import { MemoirError, table, upgrade } from '../../../../../src/entries/index.js';
 import { inspector } from '../../../../../src/entries/inspector.js';
 import { metrics } from '../../../../../src/entries/metrics.js';
 import { queryOn } from '../../../../../src/entries/query.js';
-import { serve, sessionTables, type StoreHandler } from '../../../../../src/entries/server.js';
-import { localCluster } from '../../../../../src/tools/testing/local-cluster.js';
+import { serve, type StoreHandler } from '../../../../../src/entries/server.js';
 import { readAll } from '../../../../../src/fsm/replicated-fsm.js';
 import { queue, results } from '../../../../support/servers/served-bank.js';
-import { eventSource, readUntil, servedNode, upgradedNode } from '../../../../support/servers/served-node.js';
+import {
+  eventSource,
+  readUntil,
+  servedNode,
+  singleNode,
+  upgradedNode,
+  withSessions,
+} from '../../../../support/servers/served-node.js';
+import { idsOf, testCluster } from '../../../../support/state-machines/nodes.js';
 
-const Job = z.object({ id: z.string(), secret: z.string() });
+const Job = z.object({ id: z.string(), secret: z.string().optional() });
 const jobs = table(Job, { primaryKey: 'id' });
 const tables = { jobs, notes: table(z.object({ id: z.string() }), { primaryKey: 'id' }) };
-const command = commandOn(tables);
-const add = (secret: string) => command(z.string(), (tx, id) => (tx.jobs.put({ id, secret }), secret), { allow: true });
+const command = commandOn(tables).forUser();
+const open = { allow: true } as const;
+const add = (secret: string) =>
+  command(z.string(), (tx, id) => (tx.jobs.put({ id, secret }), secret), { ...open, canUndo: () => true });
 const v1 = {
   tables: { jobs },
   commands: {
     add: add('one'),
-    purge: command(z.null(), () => 'purged', { allow: true }),
-    rank: command(z.enum(['low']), () => 1, { allow: true }),
+    purge: command(z.null(), () => 'purged', open),
+    rank: command(z.enum(['low']), () => 1, open),
+    wipe: command(z.null(), () => 'wiped'),
   },
 };
 const v2 = {
   tables,
   commands: {
     add: add('two'),
-    note: command(z.string(), (tx, id) => void tx.notes.put({ id }), { allow: true }),
-    rank: command(z.enum(['low', 'high']), () => 2, { allow: true }),
+    note: command(z.string(), (tx, id) => void tx.notes.put({ id }), open),
+    rank: command(z.enum(['low', 'high']), () => 2, open),
+    wipe: command(z.null(), () => 'wiped', { allow: () => false }),
+    who: command(z.null(), (_tx, _input, { user }) => user, open),
   },
 };
 const access = { jobs: { read: true, hide: ['secret'], past: true }, notes: { read: true, past: true } };
 const options = { commands: v2.commands, access };
-const always = (): boolean => true;
 const ada = { id: 'ada' };
 const allJobs = queryOn(tables)('jobs', {});
 
@@ -49,245 +59,188 @@ function clientOf(handler: StoreHandler) {
   return client;
 }
 
-/** Runs the clock until a check passes. */
-const soon = (check: () => void) =>
-  vi.waitFor(async () => (await vi.advanceTimersByTimeAsync(500), check()), { interval: 5, timeout: 4000 });
-
-function useFakeTimeouts(): void {
-  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
-  onTestFinished(() => void vi.useRealTimers());
+async function servedCluster() {
+  const setup = testCluster({ hasFolders: true });
+  const nodes = await setup.openThree(withSessions(v2));
+  for (const node of nodes) await node.waitForRelease();
+  return { ...setup, nodes, leader: servedNode(nodes[0], options), follower: servedNode(nodes[2], options) };
 }
 
 describe('a served node', () => {
-  it('runs the served commands of the active release, and answers 503 to those that need the next', async () => {
-    const { post, node, handler } = servedNode(await upgradedNode(v1, v2), options);
-    expect((await post({ id: '1', name: 'add', input: 'a' })).body.value).toBe('one');
-    expect((await post({ id: '2', name: 'purge' })).body.reason).toBe('CommandUnknown');
-    const early = [
-      { name: 'note', input: 'n' },
-      { name: 'rank', input: 'high' },
-    ];
-    for (const one of early)
-      expect((await post(queue(1, [one]))).body).toMatchObject({ status: 503, reason: 'ClientTooNew', retryAfter: 1 });
-    expect((await post({ id: '3', name: 'rank', input: 'none' })).status).toBe(422);
-    expect(await (await eventSource(handler, undefined, '?table=notes')).text()).toContain('retry: 1000');
-    await node.activate();
-    expect(results(await post(queue(1, [...early, { name: 'add', input: 'b' }])))).toEqual([undefined, 2, 'two']);
-    expect(await handler.readAs(ada, allJobs as never)).toEqual([{ id: 'a' }, { id: 'b' }]);
-  });
-
-  it('serves the options of previous only until the activation', async () => {
-    const previous = { commands: v1.commands, access: { jobs: { read: false } } };
-    const { post, node, handler } = servedNode(await upgradedNode(v1, v2), { ...options, previous });
-    expect(results(await post(queue(1, [{ name: 'purge' }, { name: 'add', input: 'a' }])))).toEqual(['purged', 'one']);
-    expect(await handler.readAs(ada, allJobs as never)).toEqual([]);
-    await node.activate();
-    expect(await handler.readAs(ada, allJobs as never)).toEqual([{ id: 'a' }]);
-  });
-
   it('answers 503 unless it runs, and reports a halt once', async () => {
-    const { post, node, internals, errors, handler } = servedNode(await upgradedNode(v2), options);
-    const states = [
-      { release: 0, appliedIndex: 0 },
-      { state: 'starting' },
-      { state: 'closed' },
-      { state: 'halted', halted: 'disk full' },
-    ];
-    for (const state of states) {
-      internals.status = () => ({ ...node.status(), ...state }) as NodeStatus;
+    const { post, internals, errors, handler } = servedNode(await singleNode(v2), options);
+    const halt = new MemoirError('LogRefused', 'disk full', { reason: 'NodeHalted' });
+    for (const state of ['starting', 'stale', 'closed', 'halted'] as const) {
+      internals.condition = () => ({ state, halt: state === 'halted' ? halt : undefined, isReadable: true });
       const { body } = await post({ id: '1', name: 'add', input: 'a' });
       expect(body).toMatchObject({ status: 503, retryAfter: 1, detail: expect.not.stringContaining('disk') });
       await expect(handler.readAs(ada, allJobs as never)).rejects.toBeInstanceOf(MemoirError);
     }
-    expect(errors).toMatchObject([{ reason: 'NodeHalted', message: expect.stringContaining('disk full') }]);
+    expect(errors).toEqual([halt]);
   });
 
   it.each(['LogRefused', 'OutcomeUnknown'] as const)('answers 503 for %s, which is no error', async (code) => {
-    const { post, internals, errors } = servedNode(await upgradedNode(v2), options);
-    internals.propose = () => Promise.reject(new MemoirError(code, 'at 10.0.0.1'));
+    const { post, internals, errors } = servedNode(await singleNode(v2), options);
+    internals.runCall = () => Promise.reject(new MemoirError(code, 'at 10.0.0.1'));
     const { body } = await post({ id: '1', name: 'add', input: 'a' });
     expect(body).toMatchObject({ status: 503, code, retryAfter: 1, detail: expect.not.stringContaining('10.') });
     expect(errors).toEqual([]);
   });
 
-  it('ends HTTP streams when its state machine is replaced, and lets them resume on the new one', async () => {
-    const { post, node, handler, internals, errors } = servedNode(await upgradedNode(v1, v2), options);
-    await post({ id: '1', name: 'add', input: 'a' });
-    const stream = (await eventSource(handler)).text();
-    let between: ReturnType<typeof post> | undefined;
-    internals.machines.current.retired.addEventListener(
-      'abort',
-      () => void (between = post({ id: '2', name: 'add', input: 'b' })),
-    );
-    await node.activate();
-    expect((await between)?.status).toBe(503);
-    const lastId = [...(await stream).matchAll(/^id: (.*)/gm)].at(-1)![1];
-    await post({ id: '2', name: 'add', input: 'b' });
-    expect(await readUntil(await eventSource(handler, lastId), '"b"')).toContain('"key":["b"]');
-    expect(errors).toEqual([]);
+  it('checks its options', async () => {
+    const node = await singleNode(v1);
+    expect(() => servedNode(node, { commands: v2.commands })).toThrow('commands.note');
+    for (const name of ['previous', 'propose']) expect(() => servedNode(node, { [name]: {} })).toThrow(name);
+    expect(() => servedNode(node, { record: true })).toThrow('Move it from serve to openNode');
+    const { post, errors } = servedNode(node, { commands: { wipe: v2.commands.wipe } });
+    expect((await post({ id: '1', name: 'wipe' })).status).toBe(500);
+    expect(errors).toMatchObject([{ message: expect.stringContaining('wipe lacks `allow`') }]);
   });
 
-  it('does not advance the event id of a stream past a batch that it has not sent', async () => {
-    const { post, node, handler } = servedNode(await upgradedNode(v1, v2), options);
-    const unread = await eventSource(handler);
-    const { position } = (await post({ id: '1', name: 'add', input: 'a' })).body;
-    await node.activate();
-    const offsets = [...(await unread.text()).matchAll(/^id: .*:(\d+)/gm)].map(([, offset]) => Number(offset));
-    expect(Math.max(...offsets)).toBe(position.offset - 1);
+  it('gives the same user to a handler through every node', async () => {
+    const { leader, follower } = await servedCluster();
+    const user = { id: 7, since: new Date(5), quota: 2n, roles: ['a'], key: Uint8Array.of(1), team: undefined };
+    for (const { handler } of [leader, follower]) {
+      const who = (given: object) => handler.run('who', null as never, { user: given as typeof ada });
+      expect(await who(user)).toEqual(user);
+      await expect(who({ ...ada, roles: new Set() })).rejects.toThrow('the user must be plain data');
+    }
   });
 
-  it('keeps its limits, disconnect and close across machines', async () => {
-    const { node, handler, post } = servedNode(await upgradedNode(v1, v2), {
-      ...options,
-      limits: { commandsPerSecond: 1 },
-    });
-    await post(
-      queue(
-        1,
-        Array.from({ length: 20 }, () => ({ name: 'add', input: 'a' })),
-      ),
-    );
-    await node.activate();
-    expect((await post({ id: '1', name: 'add', input: 'a' })).status).toBe(429);
-    const first = (await eventSource(handler)).text();
-    handler.disconnect('ada');
-    expect(await first).toContain('"status":401');
-    const second = (await eventSource(handler)).text();
-    handler.close();
-    expect(await second).toContain('StoreClosed');
+  it('runs a queue in order through a follower, and answers its repetition through another node', async () => {
+    const { leader, follower } = await servedCluster();
+    const sent = queue(1, [{ name: 'add', input: 'a' }, { name: 'wipe' }, { name: 'rank', input: 0 }, { name: 'who' }]);
+    for (const { post } of [follower, leader])
+      expect(results(await post(sent))).toEqual(['two', 'NotAllowed', 'RowInvalid', ada]);
   });
 
-  it('keeps a client of the new release working through an activation, and resyncs it after a restore', async () => {
-    const { handler, node, post, errors } = servedNode(await upgradedNode(v1, v2), options);
-    const backup = await readAll(node.store.snapshot().chunks());
-    useFakeTimeouts();
-    const client = clientOf(handler);
+  it('resyncs a client after a restore', async () => {
+    const { nodes, follower } = await servedCluster();
+    const backup = await readAll(nodes[0].store.snapshot().chunks());
+    const client = clientOf(follower.handler);
     let notes: unknown;
     client.live(queryOn(tables)('notes', {})).subscribe(({ value }) => (notes = value));
-    const done: string[] = [];
-    void client.run('add', 'a').then((value) => done.push(value));
-    void client.run('note', 'n').then(() => done.push('note'));
-    await soon(() => expect(client.status.problem).toBeDefined());
-    await node.activate();
-    await soon(() => expect([done.at(-1), notes]).toEqual(['note', [{ id: 'n' }]]));
-    await node.restore(backup);
-    await node.activate();
-    await post({ id: '1', name: 'note', input: 'm' });
-    await soon(() => expect(notes).toEqual([{ id: 'm' }]));
-    expect(errors).toEqual([]);
+    await client.run('note', 'n');
+    await nodes[0].restore(backup);
+    await follower.post({ id: '1', name: 'note', input: 'm' });
+    await expect.poll(() => notes, { timeout: 10_000 }).toEqual([{ id: 'm' }]);
+    expect(follower.errors).toEqual([]);
+  });
+
+  it('makes in-process calls wait for the node to start, and uses the user as it was at the call', async () => {
+    const { cluster, open: openNode } = testCluster();
+    cluster.elect(undefined);
+    const handler = serve(await openNode('a', withSessions(v2)), {
+      ...options,
+      authenticate: () => undefined,
+    } as never);
+    const user = { id: 'ada' };
+    const calls = [handler.run('who', null as never, { user }), handler.readAs(user, allJobs)];
+    user.id = 'eve';
+    cluster.elect('a');
+    expect(await Promise.all(calls)).toEqual([ada, []]);
+    handler.drain();
+    expect(await handler.run('who', null as never, { user })).toEqual(user);
+    handler.close();
+  });
+
+  it('lets the inspector and the metrics read its store', async () => {
+    const { store } = await singleNode(v2);
+    expect(inspector(store)).toBeTypeOf('function');
+    expect(metrics(store).text()).toContain('notes');
   });
 });
 
-describe('the options of a node', () => {
-  const withJobs = (schema: z.ZodObject, name = 'jobs') => ({
-    ...v1,
-    tables: { [name]: table(schema, { primaryKey: 'id' as never }) },
-  });
-  const wider = withJobs(Job.extend({ team: z.string().optional() }));
-  const nested = (inner: z.ZodObject) => withJobs(Job.extend({ steps: z.array(inner) }));
-  const members = table(z.object({ id: z.string(), job: z.string() }), { primaryKey: 'id' });
-  const relations = { jobs: { members: { table: 'members', on: { id: 'job' } } } };
-  const open = { jobs: { read: true } };
-
-  it.each([
-    ['a dropped field', v1, { ...withJobs(Job.omit({ secret: true })), drop: ['jobs.secret'] }, { access: open }],
-    [
-      'a dropped inner field',
-      nested(Job),
-      { ...nested(Job.omit({ secret: true })), drop: ['jobs.steps.secret'] },
-      { access: open },
-    ],
-    ['a renamed table', v1, { ...withJobs(Job, 'tasks'), drop: ['jobs'] }, { access: { tasks: { read: true } } }],
-    ['a rule on a new field', v1, wider, { access: { jobs: { read: { team: 'a' } } } }],
-    ['a function that may read a new field', v1, wider, { access: { jobs: { read: always } } }],
-    ['a function that may hide one', v1, wider, { access: { jobs: { read: true, hide: () => [] } } }],
-    [
-      'a function that may read a new table',
-      v1,
-      { ...v1, tables: { jobs, members } },
-      { access: { jobs: { read: always } }, relations },
-    ],
-  ])('need the previous rules for %s', async (_, before, after, given) => {
-    const node = await upgradedNode(before, after);
-    expect(() => servedNode(node, given)).toThrow(/previous.* access|previous\.access/);
-    expect(() => servedNode(node, { ...given, previous: { access: open, relations: {} } })).not.toThrow();
+describe('undo by a client', () => {
+  it('works through a follower, and across a change of leader', async () => {
+    const { nodes, follower, cluster } = await servedCluster();
+    const client = clientOf(follower.handler);
+    for (const id of ['a', 'b', 'c']) await client.run('add', id);
+    await client.undo();
+    expect(await idsOf(nodes[0])).toEqual(['a', 'b']);
+    cluster.elect('n2');
+    await client.undo();
+    expect(await idsOf(nodes[0])).toEqual(['a']);
+    cluster.elect('n1');
+    await client.redo();
+    expect([await idsOf(nodes[1]), follower.errors]).toEqual([['a', 'b'], []]);
   });
 
-  it('need no previous rules for a new field under a static rule, or a table no rule function reaches', async () => {
-    const [withField, withTable] = [await upgradedNode(v1, wider), await upgradedNode(v1, v2)];
-    expect(() => servedNode(withField, { access: open })).not.toThrow();
-    expect(() => servedNode(withTable, { access: { jobs: { read: always } } })).not.toThrow();
-  });
-
-  it('are checked at once for both releases', async () => {
-    const node = await upgradedNode(v1, v2);
-    const guarded = {
-      ...v2,
-      commands: { add: commandOn(tables).forUser()(z.string(), () => 1, { allow: () => false }) },
-    };
-    const unguarded = { ...v1, commands: { add: command(z.string(), () => 1) } };
-    const other = await upgradedNode(unguarded, guarded);
-    expect(() => servedNode(other, { commands: guarded.commands })).toThrow('previous.commands');
-    expect(() => servedNode(node, { events: { done: (_a: 0, _b: 0, _view: 0) => true } })).toThrow('previous.events');
-    expect(() => servedNode(node, { access: { notes: { read: { text: 'a' } } } })).toThrow('access.notes');
-    expect(() => servedNode(node, { commands: v1.commands })).toThrow('is not a command of release 2');
-    expect(() => servedNode(node, { previous: { commands: v2.commands } })).toThrow('is not a command of release 1');
-    expect(() => servedNode(node, { previous: { acess: {} } })).toThrow('previous.acess');
-    expect(() => servedNode(node, { propose: () => undefined })).toThrow('propose');
+  it('takes one step for each id, also for calls that overlap, and none from the stack of another user', async () => {
+    const { nodes, leader, follower } = await servedCluster();
+    for (const id of ['a', 'b', 'c', 'd']) await follower.post({ id, name: 'add', input: id });
+    const undo = (id: string) => ({ id, name: 'memoir.undo' });
+    const answers = await Promise.all([follower.post(undo('1')), leader.post(undo('1')), follower.post(undo('2'))]);
+    expect(answers.map(({ status }) => status)).toEqual([200, 200, 200]);
+    await follower.post(undo('3'), { authorization: 'Bearer eve' });
+    expect(await idsOf(nodes[1])).toEqual(['a', 'b']);
   });
 });
 
-it('lets the inspector and the metrics read the store of a node, also after an activation', async () => {
-  const node = await upgradedNode(v1, v2);
-  const measured = metrics(node.store);
-  expect(inspector(node.store)).toBeTypeOf('function');
-  await node.activate();
-  expect(measured.text()).toContain('notes');
-});
-
-it('omits a field that the previous release hid when a command is retried after the activation', async () => {
-  const make = { make: command(z.string(), (tx, id) => tx.jobs.put({ id, secret: 'old' }), { allow: true }) };
-  const renamed = {
-    jobs: table(z.object({ id: z.string(), price: z.string() }), {
-      primaryKey: 'id',
-      fields: { price: { aliases: ['secret'] } },
-    }),
-  };
-  const node = await upgradedNode({ tables: { jobs }, commands: make }, { tables: renamed, commands: make });
-  const { handler } = servedNode(node, {
-    commands: make,
-    hideInResults: true,
-    access: { jobs: { read: true, hide: ['price'] } },
-    previous: { access: { jobs: access.jobs } },
+describe('an upgraded node under a leader of the previous release', () => {
+  it('runs its served commands there, and holds those that need the new release', async () => {
+    const { node, finishDeploy } = await upgradedNode(v1, v2);
+    const { post, handler, errors } = servedNode(node, options);
+    const held = [{ name: 'note', input: 'n' }, { name: 'rank', input: 'high' }, { name: 'wipe' }];
+    const answers = Promise.all(held.map((one) => post({ id: one.name, ...one })));
+    expect((await post({ id: '1', name: 'add', input: 'a' })).body.value).toBe('one');
+    expect((await post({ id: '2', name: 'purge' })).body.reason).toBe('CommandUnknown');
+    expect((await post({ id: '3', name: 'rank', input: 'none' })).status).toBe(422);
+    const stream = await eventSource(handler);
+    await finishDeploy();
+    expect((await answers).map(({ body }) => body.value ?? body.code)).toEqual([undefined, 2, 'NotAllowed']);
+    await post({ id: '4', name: 'add', input: 'b' });
+    expect(await readUntil(stream, '"b"')).toContain('"key":["b"]');
+    expect([await handler.readAs(ada, allJobs as never), errors]).toEqual([[{ id: 'a' }, { id: 'b' }], []]);
   });
-  const send = async () => {
-    const headers = { authorization: 'Bearer ada', 'content-type': 'application/json' };
-    const body = JSON.stringify({ id: 'c1', name: 'make', input: 'a' });
-    return (await handler(new Request('http://bank.test/commands', { method: 'POST', headers, body }))).text();
-  };
-  expect(await send()).toContain('{"id":"a"}');
-  await node.activate();
-  expect(await send()).toContain('{"id":"a"}');
-});
 
-it('makes in-process calls wait for the node to start, and uses the user as it was at the call', async () => {
-  const cluster = localCluster();
-  cluster.elect(undefined);
+  it('answers 503 while the data lack an upgrade', async () => {
+    const upgrades = [upgrade({ name: 'notes', from: { jobs }, to: tables, run: () => undefined })];
+    const { open: openNode } = testCluster();
+    await (await openNode('n1', withSessions(v1))).run('add', 'a');
+    const { handler } = servedNode(await openNode('n2', { ...withSessions(v2), upgrades }), options);
+    await expect(handler.readAs(ada, allJobs as never)).rejects.toMatchObject({ code: 'LogRefused' });
+  });
+
+  const Priced = z.object({ id: z.string(), price: z.string().optional() });
+  const renamed = { jobs: table(Priced, { primaryKey: 'id', fields: { price: { aliases: ['secret'] } } }) };
+  const step = ({ id, secret }: z.infer<typeof Job>) => ({ id, price: secret });
+  const hidingPrice = { jobs: { read: true, hide: ['price'] } };
   const commands = {
-    who: command.forUser<{ id: string }>()(z.null(), (_tx, _input, { user }) => user.id, { allow: true }),
+    make: command(z.string(), (tx, id) => [tx.jobs.put({ id, secret: 'old' })], open),
+    clear: command(z.string(), (tx, id) => void tx.jobs.put({ id }), open),
+    refuse: command(
+      z.string(),
+      (tx, id) => {
+        throw new Rejection('Taken', 'the id is taken', tx.jobs.get(id));
+      },
+      open,
+    ),
   };
-  await using node = await openNode({
-    tables: { ...tables, ...sessionTables() },
-    commands,
-    consensus: cluster.member('a'),
+  const converted = { tables: { jobs: table(Priced, { primaryKey: 'id' }) }, migrate: { jobs: { 2: step } } };
+  const onlyIds = { jobs: tables.notes };
+
+  it.each<[string, object, object]>([
+    ['renames it', { tables: renamed }, hidingPrice],
+    ['converts it', converted, hidingPrice],
+    ['drops it', { tables: onlyIds, drop: ['jobs.secret'] }, { jobs: { read: true } }],
+    ['drops its table', { tables: { notes: tables.notes }, drop: ['jobs'] }, {}],
+  ])('hides a field in results if its release %s, also in later repetitions', async (_, changes, rules) => {
+    const first = { tables: { jobs }, commands };
+    const { node, finishDeploy } = await upgradedNode(first, { ...first, ...changes });
+    const { post } = servedNode(node, { commands, access: rules });
+    const send = async (name: string) => (await post({ id: name, name, input: 'a' })).body;
+    const answers = async () => [(await send('make')).value, (await send('refuse')).data];
+    expect(await answers()).toEqual([[{ id: 'a' }], { id: 'a' }]);
+    await finishDeploy();
+    expect(await answers()).toEqual([[{ id: 'a' }], { id: 'a' }]);
   });
-  const handler = serve(node, { commands, access: { jobs: { read: true } }, authenticate: () => undefined });
-  const user = { id: 'ada' };
-  const calls = [handler.run('who', null, { user }), handler.readAs(user, allJobs)];
-  user.id = 'eve';
-  cluster.elect('a');
-  expect(await Promise.all(calls)).toEqual(['ada', []]);
-  handler.drain();
-  expect(await handler.run('who', null, { user })).toBe('eve');
-  handler.close();
+
+  it.each([{ tables: renamed }, converted])('keeps commands from removing a renamed hidden field', async (changes) => {
+    const first = { tables: { jobs }, commands };
+    const { node, old } = await upgradedNode(first, { ...first, ...changes });
+    await old.run('make', 'a');
+    const { post } = servedNode(node, { commands, access: hidingPrice });
+    expect((await post({ id: '1', name: 'clear', input: 'a' })).body.code).toBe('HiddenFieldRemoved');
+  });
 });

@@ -17,7 +17,7 @@ import {
   poster,
   servedTables,
 } from '../../../../support/servers/served-bank.js';
-import { servedNode, upgradedNode } from '../../../../support/servers/served-node.js';
+import { servedNode, singleNode } from '../../../../support/servers/served-node.js';
 
 const user = { id: 'ada' };
 const commands = {
@@ -161,15 +161,11 @@ describe('run', () => {
     await expect(readOnly.run('next', null, { user })).rejects.toMatchObject({ code: 'LogRefused' });
   });
 
-  it('runs the commands of a node once their release is active', async () => {
-    const { open } = bankCommands;
-    const first = { tables: bankTables, commands: { open } };
-    const upgraded = await upgradedNode(first, { tables: bankTables, commands: bankCommands });
-    const { node, handler } = servedNode(upgraded, { commands: bankCommands });
+  it('runs the commands of a node', async () => {
+    const node = await singleNode({ tables: bankTables, commands: bankCommands });
+    const { handler } = servedNode(node, { commands: bankCommands });
     const run = (name: string, input: unknown) => handler.run(name, input as never, { user });
     await run('open', 'a');
-    await expect(run('add', add(2).input)).rejects.toMatchObject({ code: 'SchemaIncompatible' });
-    await node.activate();
     expect(await run('add', add(2).input)).toBe(2);
   });
 });

@@ -83,7 +83,7 @@ const deployments = {
   async 'a node'() {
     const node = await openNode({ ...definitions, commands, consensus: localCluster().member('a') });
     onTestFinished(() => node.close());
-    await node.activate();
+    await node.waitForRelease();
     return setUp(node);
   },
 };

@@ -9,7 +9,7 @@ import { serve, sessionTables, type ServerHandler } from '../../../../../src/ent
 import { recordedShop } from '../../../../support/servers/recorded-shop.js';
 import { replayed } from '../../../../support/servers/replayed-shop.js';
 import { authenticate, poster } from '../../../../support/servers/served-bank.js';
-import { servedNode, upgradedNode } from '../../../../support/servers/served-node.js';
+import { servedNode, singleNode } from '../../../../support/servers/served-node.js';
 
 const User = t.strict({ id: t.string, team: t.string, name: t.string, email: t.string, phone: t.string });
 const users = table(User, {
@@ -85,7 +85,7 @@ it('names the fields whatever the message says, and stores nothing about the ind
 });
 
 it('names the fields in the first answer of a node', async () => {
-  const { handler } = servedNode(await upgradedNode({ tables: { users }, commands }), options);
+  const { handler } = servedNode(await singleNode({ tables: { users }, commands }), options);
   expect((await dataOf(handler, { id: 'u1' }))[0]).toEqual({ table: 'users', fields: ['id'] });
 });
 

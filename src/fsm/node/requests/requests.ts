@@ -1,0 +1,156 @@
+// What members ask of the leader. A request and a response are encoded as entries are, with byte strings beside JSON.
+
+import {
+  MemoirError,
+  messageOf,
+  unlessAborted,
+  type Abort,
+  type ErrorCode,
+  type ErrorFields,
+} from '../../../core/facade.js';
+import { listHistory, serveHistory, type HistoryRequests } from '../history/history-exchange.js';
+import { proposeDeletion } from '../history/removals.js';
+import type { Acknowledgement, Report } from '../leader/member-reports.js';
+import type { NodeHost } from '../node-host.js';
+import { isRefusal, NO_ANSWER, NO_LEADER, noLeader, refused } from '../refusals.js';
+import { decodeMessage, encodeMessage, type DeleteHistory, type SetPositions } from '../replication/messages.js';
+import type { ForwardedCalls } from './calls.js';
+import { operate, type Operation } from './operations.js';
+
+/** Each request, and its result. */
+interface Requests extends HistoryRequests {
+  readonly report: [Report, Acknowledgement];
+  /** Returns the index of an entry that follows all that were committed before the request. */
+  readonly read: [object, number];
+  /** The inputs are the byte strings. Returns the answers that no entry has. */
+  readonly calls: [ForwardedCalls, string];
+  readonly 'delete-history': [Omit<DeleteHistory, 'kind'>, undefined];
+  readonly positions: [Omit<SetPositions, 'kind'>, boolean];
+  /** Returns the index of the entry that a caller must have applied to see the effect. */
+  readonly operate: [Operation, number];
+}
+
+type Kind = keyof Requests;
+type AnyRequest = { [K in Kind]: Requests[K][0] & { readonly kind: K } }[Kind];
+
+interface Reply {
+  readonly result?: unknown;
+  readonly error?: SentError;
+}
+
+export interface SentError extends Pick<ErrorFields, 'reason' | 'projection'> {
+  readonly code: ErrorCode;
+  readonly message: string;
+}
+
+/** The pause before a refused request is sent again, in ms. */
+const RETRY_MS = 50;
+
+/** How a node of memoir 0.13 or earlier begins a response. */
+const OLD_RESPONSE = '{'.charCodeAt(0);
+
+export function sentError(error: unknown, code: ErrorCode): SentError {
+  const { reason, projection } = error instanceof MemoirError ? error : ({} as ErrorFields);
+  return { code, message: messageOf(error), ...(reason && { reason }), ...(projection && { projection }) };
+}
+
+export function receivedError({ code, message, ...fields }: SentError): MemoirError {
+  return new MemoirError(code, message, fields);
+}
+
+/** Sends a request until a leader acts on it. @param what begins the message of a refusal */
+export async function insist<K extends Kind>(
+  host: NodeHost,
+  deadline: Abort,
+  what: string,
+  kind: K,
+  request: Requests[K][0],
+): Promise<Requests[K][1]> {
+  for (;;) {
+    host.checkRunning();
+    const pause = host.askAgain.fromNow();
+    try {
+      const late = () => new MemoirError('OutcomeUnknown', NO_ANSWER);
+      return await unlessAborted(askLeader(host, kind, request), deadline, late);
+    } catch (error) {
+      if (!isRefusal(error)) throw error;
+      await pause(deadline, RETRY_MS);
+      if (deadline.aborted) throw noLeader(what, error);
+    }
+  }
+}
+
+/**
+ * Sends a request once.
+ *
+ * @throws (rejects) `LogRefused` if the leader has certainly not acted on it; another error if it may have
+ */
+export async function askLeader<K extends Kind>(
+  host: NodeHost,
+  kind: K,
+  request: Requests[K][0],
+  strings?: readonly Uint8Array[],
+): Promise<Requests[K][1]> {
+  const { leader, leaderChange, consensus, isLeader } = host;
+  if (leader === undefined || !host.isConnected) throw refused(NO_LEADER);
+  const bytes = encodeMessage({ ...request, kind }, strings);
+  const sent = isLeader ? respondTo(host, bytes) : consensus.requestLeader(bytes).catch(throwAsOwn);
+  // A library may never answer a request to a leader that is gone. Calls end at the next claim, but they may have
+  // reached the new leader under its own claim, and then only its response has their refusal.
+  const ended = kind === 'calls' ? host.closed : leaderChange;
+  const response = await unlessAborted(sent, ended, () => new MemoirError('OutcomeUnknown', NO_ANSWER));
+  if (response[0] === OLD_RESPONSE) host.halt(oldLeader(leader));
+  const { message, strings: returned } = decodeMessage<Reply>(response);
+  if (message.error !== undefined) throw receivedError(message.error);
+  return (returned[0] ?? message.result) as Requests[K][1];
+}
+
+/** A consensus library can throw anything. */
+function throwAsOwn(cause: unknown): never {
+  if (cause instanceof MemoirError) throw cause;
+  throw new MemoirError(isRefusal(cause) ? 'LogRefused' : 'OutcomeUnknown', messageOf(cause), { cause });
+}
+
+/** Implements `ConsensusListener.respond`. */
+export async function respondTo(host: NodeHost, bytes: Uint8Array): Promise<Uint8Array> {
+  try {
+    const { message, strings } = decodeMessage<AnyRequest>(bytes);
+    const result = await resultOf(host, message, strings);
+    return result instanceof Uint8Array ? encodeMessage({}, [result]) : encodeMessage({ result });
+  } catch (error) {
+    const code = error instanceof MemoirError ? error.code : isRefusal(error) ? 'LogRefused' : 'OutcomeUnknown';
+    return encodeMessage({ error: sentError(error, code) } satisfies Reply);
+  }
+}
+
+async function resultOf(host: NodeHost, request: AnyRequest, strings: readonly Uint8Array[]): Promise<unknown> {
+  const { leadership } = host;
+  if (leadership === undefined) throw refused('the leader has changed');
+  if (host.halted !== undefined && request.kind !== 'report') throw host.halted;
+  switch (request.kind) {
+    case 'report':
+      return leadership.onReport(request);
+    case 'read':
+      await leadership.barrier();
+      if (!host.isReadable) throw leadership.notReady();
+      return host.state.entry;
+    case 'calls':
+      if (host.store === undefined || !leadership.isWritable) throw leadership.notReady();
+      return await host.calls.runForwarded(request, strings);
+    case 'list-history':
+      return await listHistory(host, request.offer);
+    case 'read-history':
+      return await serveHistory(host, request);
+    case 'delete-history':
+      return await proposeDeletion(host, request);
+    case 'positions':
+      return await host.positions.propose(request);
+    case 'operate':
+      return await operate(host, request);
+  }
+}
+
+function oldLeader(leader: string): MemoirError {
+  const message = `the leader ${leader} runs memoir 0.13 or earlier. Stop all nodes, and then start them with this one`;
+  return new MemoirError('FormatUnknown', message);
+}

@@ -1,0 +1,60 @@
+import { expect, it } from 'vitest';
+import { z } from 'zod';
+
+import { table, upgrade } from '../../../../../src/entries/index.js';
+import { queryOn } from '../../../../../src/entries/query.js';
+import { testCluster, v1, type TestNode } from '../../../../support/state-machines/nodes.js';
+
+const tokens = table(z.object({ id: z.string() }), { primaryKey: 'id' });
+const grant = upgrade({
+  name: 'grant tokens',
+  from: v1.tables,
+  to: { tokens },
+  run: (old, tx) => {
+    for (const { id } of old.jobs.scan()) tx.tokens.put({ id });
+  },
+});
+const next = { ...v1, tables: { ...v1.tables, tokens }, upgrades: [grant] };
+
+const add = (node: TestNode, id: string) => node.run('add', { id, name: id });
+
+it('lets live queries wait for a data upgrade', async () => {
+  const { open } = testCluster();
+  const old = await open('n1');
+  await add(old, 'a');
+  const node = await open('n2', next);
+  await add(node, 'b');
+  const seen: unknown[] = [];
+  const error = (thrown: unknown) => seen.push(thrown);
+  node.store.live((db) => db.tokens.size).subscribe({ next: (size) => seen.push(size), error });
+  node.store.live(queryOn({ tokens })('tokens')).subscribe({ next: (rows) => seen.push(rows.length), error });
+  await add(node, 'c');
+  expect(seen).toEqual([]);
+  await old.close();
+  await open('n1', next);
+  await expect.poll(() => seen, { timeout: 10_000 }).toEqual([3, 3]);
+});
+
+it('refuses reads on the leader until its upgrade is committed', async () => {
+  const { open, cluster } = testCluster({ hasFolders: true });
+  const old = await open('n1');
+  await add(old, 'a');
+  await old.close();
+  const proposed = Promise.withResolvers<void>();
+  const released = Promise.withResolvers<void>();
+  const node = await open('n1', next, {
+    async start(listener) {
+      const real = await cluster.member('n1').start(listener);
+      async function propose(data: Uint8Array): Promise<number> {
+        if (!Buffer.from(data).includes('"group"')) return real.propose(data);
+        proposed.resolve();
+        return released.promise.then(() => real.propose(data));
+      }
+      return { ...real, propose };
+    },
+  });
+  await proposed.promise;
+  const early = await node.read((db) => db.tokens.size, { timeoutMs: 100 }).catch((thrown: unknown) => thrown);
+  released.resolve();
+  expect([early, await node.read((db) => db.tokens.size)]).toMatchObject([{ reason: 'ReleaseInactive' }, 1]);
+});
