@@ -77,6 +77,16 @@ export class CommandInputCoder {
     return encodeInput(this.#name, this.#proposed, input);
   }
 
+  /** True if the schema, with its refinements, takes an encoded input of the current version once more. */
+  acceptsAgain(bytes: Uint8Array): boolean {
+    try {
+      this.#proposed.encode(this.#current.decode(bytes));
+      return true;
+    } catch {
+      return false;
+    }
+  }
+
   /** Encodes an input on which the schema has run already. */
   encodeOutput(input: unknown, version: number): Uint8Array {
     return (version === this.version ? this.#current : this.#upcasts[version - 1]!.coder).encodeStored(input);

@@ -132,7 +132,7 @@ export class CommandRunner {
         if (work !== undefined) return work.run(tx);
         const entry = entryNow();
         const info = infoOfCall({ ...call, user: { ...call.user } }, tx.at, entry?.index, entry?.term);
-        const run = (): unknown => checkCommand(tx, definition.handler(tx as never, decode() as never, info));
+        const run = (): unknown => checkCommand(tx, definition.handler(tx, decode() as never, info));
         return development ? warnIfImpure(warn, { name, definition }, run) : run();
       },
       sync: () => {

@@ -45,7 +45,7 @@ export class Alarm implements Listener {
   #failures = 0;
   #isRunning = false;
   #isClosed = false;
-  #waiting: Promise<void> | undefined;
+  #awaitsWritable = false;
   /** Due work is paused until this time, by the store's clock. */
   #resumeAt = -Infinity;
 
@@ -96,8 +96,12 @@ export class Alarm implements Listener {
   }
 
   /** It uses no timer, so that a test with fake timers need not advance them again. */
-  #onWritable(): void {
-    this.#waiting = undefined;
+  async #runWhenWritable(): Promise<void> {
+    if (this.#writer.whenWritable === undefined) return;
+    this.#awaitsWritable = true;
+    const [{ status }] = await Promise.allSettled([this.#writer.whenWritable()]);
+    if (status === 'rejected') return;
+    this.#awaitsWritable = false;
     if (this.#isRunning || this.#isClosed || !this.#isWritable()) return;
     this.#cancel();
     void this.#run();
@@ -125,10 +129,7 @@ export class Alarm implements Listener {
     let pauseMs = 0;
     if (!this.#isWritable()) {
       pauseMs = WRITABLE_MS;
-      this.#waiting ??= this.#writer.whenWritable?.().then(
-        () => this.#onWritable(),
-        () => undefined,
-      );
+      if (!this.#awaitsWritable) void this.#runWhenWritable();
     } else if (work.next() <= now) {
       try {
         const committed = work.runDue(time);

@@ -5,8 +5,8 @@ import type { Digests } from '../../log/system-catalog/active-release.js';
 import { definitionsIn } from '../../log/system-catalog/definitions.js';
 import { MemoirError } from '../../platform/errors.js';
 import { differences } from './active-release.js';
-import type { MachineParts } from './machine-setup.js';
 import { isAddition, machineDigests, type MachineDefinitions } from './machine-digests.js';
+import type { MachineParts } from './machine-parts.js';
 
 export interface Comparison {
   /** Undefined before the first setup entry. */

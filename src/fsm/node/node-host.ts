@@ -36,7 +36,7 @@ import { Fence, type ReplicatedState } from './replication/replicated-state.js';
 import { Calls } from './requests/calls.js';
 import { Forwarder } from './requests/forwarder.js';
 import { ConfirmedReads } from './requests/reads.js';
-import { respondTo } from './requests/requests.js';
+import { respondTo } from './requests/respond.js';
 import { Deadline, runtimeUntil, Wakeup, type Runtime } from './runtime.js';
 import type { MemberStatus, NodeStatus } from './status-types.js';
 
@@ -231,6 +231,10 @@ export class NodeHost {
     if (--this.#openCalls === 0 && this.#isClosing) this.changed.notify();
   }
 
+  respond(request: Uint8Array): Promise<Uint8Array> {
+    return respondTo(this, request);
+  }
+
   report(error: unknown): void {
     try {
       this.settings.onError(error);
@@ -357,7 +361,7 @@ export class NodeHost {
       apply: (entries) => detached(() => applier.apply(entries)),
       snapshot: () => applier.snapshot(),
       restore: (source) => detached(() => applier.restore(source)),
-      respond: (request) => respondTo(this, request),
+      respond: (request) => this.respond(request),
       onLeader: (leader) => detached(() => this.#onLeader(leader)),
       onFailure: (error) => {
         this.#onLeader(undefined);
@@ -365,6 +369,7 @@ export class NodeHost {
       },
     });
     this.isConnected = true;
+    this.opened.parts.feed.add({ end: () => this.halt('its store was closed. Close the node instead') });
     this.#announcements = this.consensus[ANNOUNCEMENTS]?.subscribe(() => this.askAgain.notify());
     this.#onLeader(this.leader);
     this.#background = Promise.all([this.reporter.run(), this.compaction.run()]);

@@ -31,7 +31,7 @@ export const commands = {
     if (person === undefined) throw new Rejection('Unknown', `nobody has the id ${id}`, { id });
     return person.name;
   }),
-  token: command(t.null, (_tx, _input, { index }) => index!),
+  token: command(t.null, (_tx, _input, { index }) => index),
   impure: command(t.string, (tx, id) => void tx.people.put({ id, name: `${Math.random()} ${Date.now()}` })),
   url: command(t.null, (tx) => {
     tx.people.put({ id: 'url', name: '' });

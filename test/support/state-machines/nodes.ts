@@ -70,14 +70,15 @@ export function testCluster({ hasFolders = false } = {}) {
       clock: () => Date.now() + (skews.get(id) ?? 0),
       after: (ms, act) => REAL_RUNTIME.after(ms <= 500 ? ms / 10 : ms, act),
     };
-    const node = (await openNode({
+    const given: object = {
       consensus,
       stateHash: true,
       onError: (error: unknown) => void errors.push(Object.assign(error as MemoirError, { node: id })),
       ...(hasFolders && { log: fileLog({ dir: join(root, id) }) }),
       ...(options as typeof v1),
       [RUNTIME]: runtime,
-    } as never)) as TestNode;
+    };
+    const node = (await openNode(given as never)) as unknown as TestNode;
     nodes.push(node);
     return node;
   };

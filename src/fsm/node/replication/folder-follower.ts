@@ -192,8 +192,11 @@ export class FolderFollower {
     const host = this.#host;
     const { log, state, store, upgrade } = host;
     if (await upgrade.catchUp(usesFallback && fallback === undefined)) return;
-    if (log.head === 0 && log.lineage !== end.lineage)
-      return await (store?.adoptLineage(end.lineage) ?? log.swap(end.lineage));
+    if (log.head === 0 && log.lineage !== end.lineage) {
+      await (store?.adoptLineage(end.lineage) ?? log.swap(end.lineage));
+      // A folder with a log file keeps its lineage, although it has no batches. A copy replaces it.
+      if (log.lineage === end.lineage) return;
+    }
     const { replaced } = state;
     const prepared =
       replaced && !upgrade.isUnverified && this.#lacks(replaced) && (await log.files.erasure.findPrepared(replaced.id));

@@ -86,6 +86,9 @@ interface TimedCall extends EncodedCall {
   readonly timeoutMs?: number;
 }
 
+/** In place of a digest, which omits refinements: the leader, which has another release, must run its own schema. */
+const UNCHECKED = 2 ** 32;
+
 export class Calls {
   readonly #host: NodeHost;
   readonly #store: ReplicatedStore;
@@ -134,9 +137,12 @@ export class Calls {
     };
   }
 
-  headerOf(number: number, { name, version, call, timeoutMs }: TimedCall): CallHeader {
+  headerOf(number: number, { name, version, call, input, timeoutMs }: TimedCall): CallHeader {
     const sent = call.user === NODE_USER ? call : plainToJson(copyPlain({ call, schema: this.#schema }, 'RowInvalid'));
-    const header = [number, name, version, this.#inputs.get(name)?.digest ?? 0, sent] as const;
+    const coder = this.#inputs.get(name);
+    // A schema that transforms its input may refuse its own output, so the leader's refusal would prove nothing.
+    const needsCheck = !this.#host.hasLogRelease && version === coder?.version && coder.acceptsAgain(input);
+    const header = [number, name, version, needsCheck ? UNCHECKED : (coder?.digest ?? 0), sent] as const;
     return timeoutMs === undefined ? header : [...header, timeoutMs];
   }
 
@@ -236,7 +242,9 @@ export class Calls {
     try {
       if (coder !== undefined && version <= coder.version) {
         const decoded = coder.decode(version, input);
-        if (version < coder.version || equalPlain(coder.encodeOutput(decoded, version), input)) return;
+        if (version < coder.version) return;
+        const isAccepted = digest !== UNCHECKED || coder.acceptsAgain(input);
+        if (isAccepted && equalPlain(coder.encodeOutput(decoded, version), input)) return;
       }
     } catch {
       // The input does not fit the schemas of this release.
@@ -275,7 +283,7 @@ export class Calls {
         const needsBatch = evenEmpty || ('isPlain' in call && meta['outcome'] !== 'rejected');
         try {
           const done = await store.transact(run, { meta, evenEmpty: needsBatch });
-          const executed = { offset: done.offset, result: done.result as CallResult };
+          const executed = { offset: done.offset, result: done.result };
           if ('appended' in done) onOutcome?.({ ...executed, reason });
           return executed;
         } finally {

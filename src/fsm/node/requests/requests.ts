@@ -8,14 +8,13 @@ import {
   type ErrorCode,
   type ErrorFields,
 } from '../../../core/facade.js';
-import { listHistory, serveHistory, type HistoryRequests } from '../history/history-exchange.js';
-import { proposeDeletion } from '../history/removals.js';
+import type { HistoryRequests } from '../history/history-exchange.js';
 import type { Acknowledgement, Report } from '../leader/member-reports.js';
 import type { NodeHost } from '../node-host.js';
 import { isRefusal, NO_ANSWER, NO_LEADER, noLeader, refused } from '../refusals.js';
 import { decodeMessage, encodeMessage, type DeleteHistory, type SetPositions } from '../replication/messages.js';
 import type { ForwardedCalls } from './calls.js';
-import { operate, type Operation } from './operations.js';
+import type { Operation } from './operations.js';
 
 /** Each request, and its result. */
 interface Requests extends HistoryRequests {
@@ -31,9 +30,9 @@ interface Requests extends HistoryRequests {
 }
 
 type Kind = keyof Requests;
-type AnyRequest = { [K in Kind]: Requests[K][0] & { readonly kind: K } }[Kind];
+export type AnyRequest = { [K in Kind]: Requests[K][0] & { readonly kind: K } }[Kind];
 
-interface Reply {
+export interface Reply {
   readonly result?: unknown;
   readonly error?: SentError;
 }
@@ -94,7 +93,7 @@ export async function askLeader<K extends Kind>(
   const { leader, leaderChange, consensus, isLeader } = host;
   if (leader === undefined || !host.isConnected) throw refused(NO_LEADER);
   const bytes = encodeMessage({ ...request, kind }, strings);
-  const sent = isLeader ? respondTo(host, bytes) : consensus.requestLeader(bytes).catch(throwAsOwn);
+  const sent = isLeader ? host.respond(bytes) : consensus.requestLeader(bytes).catch(throwAsOwn);
   // A library may never answer a request to a leader that is gone. Calls end at the next claim, but they may have
   // reached the new leader under its own claim, and then only its response has their refusal.
   const ended = kind === 'calls' ? host.closed : leaderChange;
@@ -109,45 +108,6 @@ export async function askLeader<K extends Kind>(
 function throwAsOwn(cause: unknown): never {
   if (cause instanceof MemoirError) throw cause;
   throw new MemoirError(isRefusal(cause) ? 'LogRefused' : 'OutcomeUnknown', messageOf(cause), { cause });
-}
-
-/** Implements `ConsensusListener.respond`. */
-export async function respondTo(host: NodeHost, bytes: Uint8Array): Promise<Uint8Array> {
-  try {
-    const { message, strings } = decodeMessage<AnyRequest>(bytes);
-    const result = await resultOf(host, message, strings);
-    return result instanceof Uint8Array ? encodeMessage({}, [result]) : encodeMessage({ result });
-  } catch (error) {
-    const code = error instanceof MemoirError ? error.code : isRefusal(error) ? 'LogRefused' : 'OutcomeUnknown';
-    return encodeMessage({ error: sentError(error, code) } satisfies Reply);
-  }
-}
-
-async function resultOf(host: NodeHost, request: AnyRequest, strings: readonly Uint8Array[]): Promise<unknown> {
-  const { leadership } = host;
-  if (leadership === undefined) throw refused('the leader has changed');
-  if (host.halted !== undefined && request.kind !== 'report') throw host.halted;
-  switch (request.kind) {
-    case 'report':
-      return leadership.onReport(request);
-    case 'read':
-      await leadership.barrier();
-      if (!host.isReadable) throw leadership.notReady();
-      return host.state.entry;
-    case 'calls':
-      if (host.store === undefined || !leadership.isWritable) throw leadership.notReady();
-      return await host.calls.runForwarded(request, strings);
-    case 'list-history':
-      return await listHistory(host, request.offer);
-    case 'read-history':
-      return await serveHistory(host, request);
-    case 'delete-history':
-      return await proposeDeletion(host, request);
-    case 'positions':
-      return await host.positions.propose(request);
-    case 'operate':
-      return await operate(host, request);
-  }
 }
 
 function oldLeader(leader: string): MemoirError {

@@ -98,7 +98,7 @@ describe('the store of a node', () => {
       tables: { seen: v1.tables.jobs },
       on: { changes: { jobs: (tx, { after }) => void tx.seen.put(after!) } },
     });
-    const projected = await n2.store.project(copy as never);
+    const projected = await n2.store.project(copy);
     const sizes = record(
       n2.store.live((db) => db.jobs.size),
       (size) => size,
@@ -124,7 +124,10 @@ describe('the store of a node', () => {
     await add(node, 'a');
     await node.close();
     expect(await wait).toMatchObject({ code: 'StoreClosed' });
-    await becomes(all, Array(3).fill([1, 'complete']));
+    await becomes(
+      all,
+      all.map(() => [1, 'complete']),
+    );
     expect([consumer.closed, errors]).toEqual([true, []]);
     expect(() => node.store.changes()).toThrow(expect.objectContaining({ code: 'StoreClosed' }));
   });

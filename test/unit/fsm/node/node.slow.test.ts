@@ -1,3 +1,6 @@
+import { readdirSync, readFileSync, rmSync, truncateSync } from 'node:fs';
+import { join } from 'node:path';
+
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
@@ -5,6 +8,7 @@ import { z } from 'zod';
 import { commandOn, Rejection } from '../../../../src/entries/commands.js';
 import { type Consensus, type ConsensusListener, type ConsensusPlan } from '../../../../src/entries/fsm.js';
 import { effects, schedule, table, type View } from '../../../../src/entries/index.js';
+import { fileLog } from '../../../../src/entries/log-file.js';
 import { hashesOf, idsOf, testCluster, v1, v2 } from '../../../support/state-machines/nodes.js';
 
 /** A plan whose node has some methods replaced. */
@@ -293,4 +297,28 @@ it('refuses a migration step that could give each node other rows, also in produ
   const node = await open('n1', { ...v2, migrate, mode: 'production' });
   await expect(idsOf(node)).rejects.toThrow('Math.random');
   expect(errors).toMatchObject([{ reason: 'ReleaseDiffers' }]);
+});
+
+it('halts and steps down if a program closes its store', async () => {
+  const [n1, n2] = await testCluster().openThree();
+  await n2.run('count', null);
+  await (n1.store as unknown as AsyncDisposable)[Symbol.asyncDispose]();
+  expect(n1.status()).toMatchObject({ state: 'halted', halted: expect.stringContaining('its store was closed') });
+  expect((await n2.run('count', null)).value).toBe(2n);
+});
+
+it('joins with a folder of another lineage whose batches a crash has lost', async () => {
+  const other = testCluster({ hasFolders: true });
+  const founder = await other.open('n1');
+  await founder.run('count', null);
+  await founder.close();
+  const dir = join(other.root, 'n1');
+  const file = join(dir, 'log-0000000000000001.avro');
+  for (const name of readdirSync(dir).filter((one) => /^(?:clean|snap)/.test(one))) rmSync(join(dir, name));
+  // In an Avro file, the header and each block end with the same marker.
+  const bytes = readFileSync(file);
+  truncateSync(file, bytes.indexOf(bytes.subarray(-16)) + 16);
+  const { open } = testCluster({ hasFolders: true });
+  await (await open('n1')).run('add', { id: 'a', name: 'web' });
+  expect(await idsOf(await open('n2', { ...v1, log: fileLog({ dir }) }))).toEqual(['a']);
 });

@@ -294,8 +294,8 @@ describe('an online rebuild', () => {
     const consensus = localCluster().member('a');
     expect(() => createStore(options)).toThrow('rebuild: unknown option');
     expect(() => createFsm({ ...options, commands })).toThrow('no option rebuild');
-    await expect(openNode({ ...options, rebuild: 'blocking' as never, commands, consensus })).rejects.toThrow(
-      "must be 'online'",
+    await expect(openNode({ ...options, rebuild: true as never, commands, consensus })).rejects.toThrow(
+      "must be 'blocking' or 'online'",
     );
     await expect(open(folder(), [], { readOnly: true })).rejects.toThrow('is not an option of a read-only store');
     await expect(open(folder(), [], { rebuild: true })).rejects.toThrow("must be 'blocking' or 'online'");

@@ -70,3 +70,15 @@ it('lets no node halt at a handler that writes a log line with the time', async 
   expect((await hashesOf(...nodes)).size).toBe(1);
   expect(nodes.map((node) => node.status().state)).toEqual(['running', 'running', 'running']);
 });
+
+it('gives the old handler no input that a refinement of its schema refuses', async () => {
+  const { open } = testCluster();
+  const trimmed = z.string().startsWith(' ').trim();
+  await (
+    await open('n1', { tables, commands: { pay: echo(1, z.number().positive()), trim: echo(1, trimmed) } })
+  ).waitForRelease();
+  const node = await open('n2', { release: 2, tables, commands: { pay: echo(2, z.number()), trim: echo(2, trimmed) } });
+  expect((await node.run('pay', 5)).value).toEqual([1, 5]);
+  expect((await node.run('trim', ' a')).value).toEqual([1, 'a']);
+  await expect(node.run('pay', -5, { timeoutMs: 300 })).rejects.toMatchObject({ reason: 'ReleaseInactive' });
+});

@@ -6,12 +6,12 @@ import { testCluster, v1 } from '../../../../support/state-machines/nodes.js';
 
 it('answers a forwarded call that has timed out on the leader before its batch was proposed', async () => {
   const { open, cluster } = testCluster();
-  let held: PromiseWithResolvers<void> | undefined;
+  const gate: { held?: PromiseWithResolvers<void> } = {};
   const start: ConsensusPlan['start'] = async (listener) => {
     const member = await cluster.member('n1').start(listener);
     const propose = member.propose.bind(member);
     member.propose = async (...given) => {
-      await held?.promise;
+      await gate.held?.promise;
       return propose(...given);
     };
     return member;
@@ -23,7 +23,7 @@ it('answers a forwarded call that has timed out on the leader before its batch w
   onTestFinished(() => timers.mockRestore());
   const timeoutOfLeader = () => timers.mock.calls.find(([, ms]) => ms === 800_000)?.[0];
 
-  held = Promise.withResolvers();
+  const held = (gate.held = Promise.withResolvers());
   const earlier = leader.run('count', null);
   await platform.wait(20);
   const call = follower.run('count', null, { timeoutMs: 1_000_000 });
