@@ -180,7 +180,8 @@ describe('a replay of a node', () => {
     expect((await node.store.batch(offset)).changes.filter(({ kind }) => kind !== 'delete')).toMatchObject(
       [10, 20, 30, 50].map((total) => ({ after: { total } })),
     );
-    expect((await hashesOf(...nodes)).size).toBe(1);
+    // The lock can expire between two reads.
+    await expect.poll(async () => (await hashesOf(...nodes)).size).toBe(1);
     expect(await replayOf(node, 0, fixed)).toMatchObject({ rows: [], merged: [] });
   });
 

@@ -117,7 +117,9 @@ function* compare(parts: StartParts, saved: Checkpoint, isTracked: boolean): Ste
 function continued({ parts, store, settings }: StartParts, checkpoint: Checkpoint): Checkpoint {
   const last = { lineage: checkpoint.lineage, offset: checkpoint.newest };
   const isContinued = settings.continuesAfterErasure && parts.logKind.erasedLineages?.has(last) === true;
-  return isContinued ? { ...checkpoint, lineage: store.lineage } : checkpoint;
+  // An empty node has a lineage of its own until it joins its cluster.
+  const hasJoined = parts.logKind.node !== undefined && checkpoint.newest === 0;
+  return isContinued || hasJoined ? { ...checkpoint, lineage: store.lineage } : checkpoint;
 }
 
 /** Waits until the store has reached a position that comes from another process. */

@@ -1,3 +1,5 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+
 import { from, type Observable } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 
@@ -131,4 +133,26 @@ describe('the store of a node', () => {
     expect([consumer.closed, errors]).toEqual([true, []]);
     expect(() => node.store.changes()).toThrow(expect.objectContaining({ code: 'StoreClosed' }));
   });
+});
+
+it('continues a named subscription that has begun before its empty node joined the cluster', async () => {
+  const { open, cluster, errors } = testCluster({ hasFolders: true });
+  const options = { ...v1, environment: 'test' };
+  const n1 = await open('n1', options);
+  await add(n1, 'a');
+  let join!: () => void;
+  const joined = new Promise<void>((resolve) => (join = resolve));
+  const n2 = await open('n2', options, {
+    start(listener) {
+      const apply: typeof listener.apply = (entries) =>
+        Promise.resolve(void joined.then(() => listener.apply(entries)));
+      return cluster.member('n2').start({ ...listener, apply });
+    },
+  });
+  const seen = record(n2.store.changes({ name: 'local', from: 1 }), acked);
+  await sleep(20);
+  join();
+  await add(n1, 'b');
+  await becomes(seen, [1, 2]);
+  expect(errors).toEqual([]);
 });

@@ -54,7 +54,7 @@ describe('the restore of a folder', () => {
     expect(await n2.read(() => n2.store.lineage)).toBe(n1.store.lineage);
     await n2.run('add', job('z'));
     await expect.poll(() => keys, PATIENT).toEqual(['pending', 'lost', 'pending', 'z']);
-    expect(failures).toMatchObject([{ code: 'LineageChanged' }, { code: 'LineageChanged' }]);
+    await expect.poll(() => failures, PATIENT).toMatchObject([{ code: 'LineageChanged' }, { code: 'LineageChanged' }]);
     await expect(firstValueFrom(local())).rejects.toMatchObject({ code: 'LineageChanged' });
     const nodes = [n1, n2, await open('n3', withBroker), await open('n4', withBroker)];
     for (const node of nodes) {
