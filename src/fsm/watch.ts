@@ -52,7 +52,9 @@ export async function watch<A>(
     };
     const fail = (error: unknown): void => settle(() => reject(error));
     const abort = (): void => fail(new MemoirError('WaitAborted', 'the blocking query was aborted'));
-    subscription.add(onAbort(timeout, () => settle(() => resolve(watched(first?.value as A)))));
+    // A live query has no result while it waits for a rebuild. A read then throws the reason.
+    const unchanged = (): Watched<A> => watched(first === undefined ? store.read(query) : first.value);
+    subscription.add(onAbort(timeout, () => settle(() => resolve(Promise.try(unchanged)))));
     subscription.add(onAbort(signal, abort));
     // `subscribe` emits the first result synchronously and may settle the promise. `add` then unsubscribes immediately.
     const results = store.live(query, { label: 'watch()', stamped: true }).subscribe({

@@ -17,7 +17,7 @@ type Readable = ReadableStore<Tables>;
 export async function readableStore(host: NodeHost, deadline: Abort, what = 'the read has failed'): Promise<Readable> {
   host.openStore();
   await host.reads.catchUp(deadline, what);
-  if (await host.until(() => isReadable(host), deadline)) return host.openStore().store;
+  if (isReadable(host) || (await host.until(() => isReadable(host), deadline))) return host.openStore().store;
   throw noLeader(what, host.folder.isCurrent ? upgradePending() : undefined);
 }
 
@@ -60,10 +60,12 @@ export async function watchStore<A>(host: NodeHost, query: (view: View) => A, op
   // A swap of the folder may have replaced the state that the caller has read, also if the result stays the same.
   using deadline = new Deadline(host.runtime, { timeoutMs: leftMs });
   const stop = (): void => timeout.abort();
-  host.until(() => host.log.version !== version && host.folder.isCurrent, deadline).then(stop, stop);
+  const isOver = (): boolean => host.store === undefined || (host.log.version !== version && host.folder.isCurrent);
+  host.until(isOver, deadline).then(stop, stop);
   try {
     const answer = await watch(store, { query, since: offset, watched }, { timeout: timeout.signal, signal });
     host.checkRunning();
+    host.openStore();
     return answer;
   } finally {
     deadline.abort();

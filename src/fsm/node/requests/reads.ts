@@ -12,10 +12,19 @@ const GATHER_MS_MAX = 20;
 
 const RETRY_MS = 50;
 
+interface Wait {
+  readonly deadline: Abort;
+  readonly what: string;
+  readonly request: Promise<number> | undefined;
+  readonly ended: Promise<void>;
+}
+
 /** Brings a node up to date with its leader, for linearizable reads. */
 export class ConfirmedReads {
   readonly #host: NodeHost;
   #unsent: Promise<number> | undefined;
+  /** Calls that share a deadline and a request also share their wait. */
+  #last: Wait | undefined;
   /** Aborts when the last request that was sent has ended. */
   #lastEnded: Abort | undefined;
 
@@ -28,7 +37,16 @@ export class ConfirmedReads {
    *
    * @throws (rejects) `LogRefused`, `StoreClosed`
    */
-  async catchUp(deadline: Abort, what = 'the read has failed'): Promise<void> {
+  catchUp(deadline: Abort, what = 'the read has failed'): Promise<void> {
+    const last = this.#last;
+    const isUnsent = this.#unsent !== undefined && last?.request === this.#unsent;
+    if (isUnsent && last.deadline === deadline && last.what === what) return last.ended;
+    const ended = this.#catchUp(deadline, what);
+    this.#last = { deadline, what, request: this.#unsent, ended };
+    return ended;
+  }
+
+  async #catchUp(deadline: Abort, what: string): Promise<void> {
     const host = this.#host;
     const entry = await this.#readIndex(deadline, what);
     // Having caught up, the store may begin to load the folder, which the call must also wait for.

@@ -200,7 +200,11 @@ export class World implements Disposable {
   }
 
   /** Adds by a transaction, by a command, or by a command with an id, which is repeated on another node. */
-  async #add(node: AppNode, input: Parameters<typeof add>[2], options: RequestOptions): Promise<Answer> {
+  async #add(
+    node: AppNode,
+    input: Parameters<typeof add>[2],
+    options: RequestOptions,
+  ): Promise<Answer & Partial<Call>> {
     const way = this.random.pick(['transact', 'run', 'run', 'repeat', 'repeat']);
     if (way === 'run') return await node.run('add', input, options);
     if (way === 'transact') {
@@ -215,7 +219,8 @@ export class World implements Disposable {
       const answer = await run(other).catch((error: MemoirError) => {
         throw TRANSIENT.includes(error.code) || error.reason === 'ResultDeleted' ? unknown : error;
       });
-      return answer.repeated ? { value: answer.value } : answer;
+      // The first node may not have applied the batch, so its watches need not see it.
+      return { ...(answer.repeated ? { value: answer.value } : answer), node: 'another' };
     });
   }
 

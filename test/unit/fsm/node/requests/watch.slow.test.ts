@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 
 import type { ConsensusPlan, Watched } from '../../../../../src/entries/fsm.js';
+import { projection } from '../../../../../src/entries/index.js';
 import { recoveryEntry } from '../../../../../src/entries/internal.js';
 import { fileLog } from '../../../../../src/entries/log-file.js';
 import { testCluster, v1, v2, type TestNode } from '../../../../support/state-machines/nodes.js';
@@ -254,4 +255,25 @@ it('fails a waiting watch when its node halts', async () => {
   const { answer } = await waiting(node, size, (await node.run('add', job('a'))).index);
   cluster.append(Uint8Array.of(1, 2, 3));
   await expect(answer).rejects.toMatchObject({ code: 'LogRefused', reason: 'NodeHalted' });
+});
+
+it('fails a waiting watch when the data no longer fit the release of its node', async () => {
+  const { open } = testCluster();
+  const old = await open('n1');
+  await old.run('add', job('a'));
+  const node = await open('n2', v2);
+  const { answer } = await waiting(node, size, (await node.watch(size)).index);
+  const failed = expect(answer).rejects.toMatchObject({ reason: 'ReleaseDiffers' });
+  await old.run('add', { ...job('a'), id: 'twin' });
+  await failed;
+});
+
+it('fails a watch of a projection that is not built when its time is up', async () => {
+  const { open } = testCluster();
+  const { index: since } = await (await open('n1')).run('add', job('a'));
+  const on = { changes: { jobs: () => undefined } };
+  const copy = projection({ name: 'copy', sources: v1.tables, tables: { copy: v1.tables.jobs }, on });
+  const node = await open('n2', { ...v1, projections: [copy] });
+  const copied = (db: View) => (db as unknown as { copy: { size: number } }).copy.size;
+  await expect(node.watch(copied, { since, timeoutMs: 500 })).rejects.toMatchObject({ code: 'ProjectionStale' });
 });
