@@ -125,14 +125,14 @@ export class BodyReads {
    * For a body's read of the present: returns a function that throws for a table that the body has written, and for a
    * projection whose input it has written.
    */
-  tableCheck(until?: Bound): ((table: string) => void) | undefined {
+  tableCheck(until?: Bound): ((table: string) => undefined) | undefined {
     const { transactions } = this.#parts;
     const tx = transactions.open;
     if (tx === undefined || tx.rulesVersion < 1 || !this.#isPresent(tx, until)) return undefined;
     return (table) => {
       if (transactions.open !== tx || tx.allowsStaleReads) return;
       if (tx.hasWritten(table)) throw readAfterWrite(table);
-      tx.checkRead(table);
+      tx.checkInputUnchanged(table);
     };
   }
 

@@ -4,7 +4,10 @@
 
 /** What decides whether a transaction commits, and what it reads, besides its definitions. */
 export interface OutcomeRules {
-  /** 0 for the entries of memoir 0.12 and earlier, in which a program chose each of the other fields. */
+  /**
+   * 0 for the entries of memoir 0.12 and earlier, in which a program chose each of the other fields. 1 for those of
+   * memoir 0.13. docs/internals/format.md lists what version 2 changes.
+   */
   readonly version: number;
   /** Stored rows are frozen at any depth. */
   readonly freezeRows: boolean;
@@ -22,7 +25,7 @@ export interface OutcomeRules {
 
 /** The rules of every store, except that of a state machine while it applies older entries. */
 export const CURRENT_RULES: OutcomeRules = {
-  version: 1,
+  version: 2,
   freezeRows: true,
   readOnlyDates: true,
   updateCopy: 'deep',
@@ -30,3 +33,6 @@ export const CURRENT_RULES: OutcomeRules = {
   requireStableRows: true,
   requireFreshProjections: true,
 };
+
+/** The rules of the entries that memoir 0.13 has written. */
+export const RULES_OF_VERSION_1: OutcomeRules = { ...CURRENT_RULES, version: 1 };

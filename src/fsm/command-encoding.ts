@@ -1,13 +1,13 @@
-import { MemoirError } from '../core/facade.js';
+import { CURRENT_RULES, MemoirError } from '../core/facade.js';
 
 // Layout of an encoded command: format (1 byte), version of the input (2, little-endian), time of proposal (8,
 // float64), length of the name (1), name (UTF-8), input (as encoded by a `ValueCoder`). Format 2 has a call
 // between the name and the input, after its length (4, little-endian). Formats 4 and 5 are those two with the mark of
-// the current outcome rules.
+// version 1 of the outcome rules, and formats 7 and 8 with that of version 2.
 
 const FORMAT = 1;
 const FORMAT_WITH_CALL = 2;
-/** Added to the format of a marked command. Format 3 is the envelope of a node. */
+/** Added to the format for each version of a command's mark. Formats 3 and 6 are the entries of nodes. */
 const MARK = 3;
 const LENGTH_BYTES = 4;
 const VERSION_AT = 1;
@@ -49,14 +49,15 @@ export function encodeCommand({ name, version, at, input, call }: EncodedCommand
   return bytes;
 }
 
-/** Marks an encoded command as one for the current outcome rules. A machine that lacks them cannot decode it. */
-export function markCommand(command: Uint8Array): Uint8Array {
-  if (!isMarked(command)) command[0] = command[0]! + MARK;
+/** Marks an encoded command for a version of the outcome rules. A machine that lacks those cannot decode it. */
+export function markCommand(command: Uint8Array, version: number): Uint8Array {
+  command[0] = (command[0]! % MARK) + MARK * version;
   return command;
 }
 
-export function isMarked(command: Uint8Array): boolean {
-  return command[0] === FORMAT + MARK || command[0] === FORMAT_WITH_CALL + MARK;
+/** The version with which a command is marked, or 0. */
+export function markOf(command: Uint8Array): number {
+  return Math.floor(command[0]! / MARK);
 }
 
 /** Returns undefined if the bytes are not an encoded command. */
@@ -67,7 +68,7 @@ export function decodeCommand(bytes: Uint8Array): EncodedCommand | undefined {
   if (end > bytes.length || !isTime(at)) return undefined;
   const name = nameIn(bytes, end);
   const version = bytes[VERSION_AT]! | (bytes[VERSION_AT + 1]! << 8);
-  const format = isMarked(bytes) ? bytes[0]! - MARK : bytes[0];
+  const format = markOf(bytes) > CURRENT_RULES.version ? undefined : bytes[0]! % MARK;
   if (format === FORMAT) return { name, version, at, input: bytes.subarray(end) };
   const callAt = end + LENGTH_BYTES;
   if (format !== FORMAT_WITH_CALL || callAt > bytes.length) return undefined;

@@ -1,3 +1,5 @@
+import { MemoirError } from '../platform/errors.js';
+import { heap, mebibytes } from '../platform/runtime/heap.js';
 import type { StoreWriter } from '../core/store-writer.js';
 import { copyRows } from '../engine/tables/copy-rows.js';
 import type { EngineDefinitions } from '../engine/tables/engine-definitions.js';
@@ -25,6 +27,9 @@ const ROUND_BYTES = 2 * 2 ** 20;
 export type BuildSettings = StandaloneProjectionParts['settings'] & { readonly filterRows: number };
 
 export type Pace = Pick<OnlineBuildOptions, 'sliceMs' | 'signal' | 'wait' | 'retryPolicy'>;
+
+/** The memory that the batch of a rebuild takes for each row that it changes, besides the row itself. */
+const CHANGE_BYTES = 300;
 
 /** The state of a projection before it has folded anything. */
 export function emptyState(
@@ -80,13 +85,31 @@ export function newBuild(
     tables: engine.tables,
     turns: platform,
     ...pace,
-    guard: () => streams.checkOpen(),
+    guard: () => {
+      streams.checkOpen();
+      checkRoomForBuild(state.definition);
+    },
     forbidTransactions: (work) => transactions.forbidDuring(work),
     older: () => writer?.readOlder(log.head),
     loadState: () => loadLastFolded(parts, state),
     bytesSince: (offset) => retention.versions.bytesBetween(offset, log.head),
     roundBytes: Math.min(ROUND_BYTES, settings.pinnedBytesMax / 8),
   });
+}
+
+/**
+ * Ends a build before it fills the heap, which would abort the process.
+ *
+ * @param changes the number of rows that its batch is about to change
+ * @throws `ProjectionStale`
+ */
+export function checkRoomForBuild({ name: projection }: ProjectionDefinition, changes = 0): void {
+  if (heap.hasRoomFor(changes * CHANGE_BYTES)) return;
+  const message =
+    `the projection ${projection} cannot be built, because the heap of ${mebibytes(heap.limit)} has no room for its ` +
+    'new rows beside the present ones. Nothing has changed. Raise --max-old-space-size. If a change of its folds is ' +
+    'meant only for new batches, keep its `version`, and give it `keepRows: true`';
+  throw new MemoirError('ProjectionStale', message, { reason: 'RebuildFailed', projection });
 }
 
 /**

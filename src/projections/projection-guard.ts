@@ -60,6 +60,14 @@ export class ProjectionGuard {
     this.reset();
   }
 
+  /** Lets the store write although these projections could not be rebuilt. Those that are stale cannot be read. */
+  refuse(unbuilt: readonly ProjectionDefinition[]): void {
+    const { projector, log } = this.#parts;
+    for (const { name } of unbuilt) projector!.resume(name);
+    this.activate();
+    this.update(log.head);
+  }
+
   /** Recomputes which projections are stale. Clears earlier ranges, so states of an older version stay readable. */
   reset(): void {
     this.#parts.projectionPast.stale.clear();

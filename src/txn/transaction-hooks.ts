@@ -1,3 +1,4 @@
+import { UntypedTableReader } from '../engine/views/table-reader.js';
 import type { AnyChange, AnyEvent } from '../log/batch.js';
 import { assert } from '../platform/assert.js';
 import type { MemoirError } from '../platform/errors.js';
@@ -40,6 +41,9 @@ export class TransactionHooks<Tx> {
   readonly checkBodyRead: ((table: string) => void) | undefined;
   /** Throws if such a body must not read a derived table after these writes. Called before each read. */
   readonly checkDerivedRead: ((table: string, writes: BodyWrites) => void) | undefined;
+  /** Called when a body that has emitted events first reads a derived table. */
+  readonly openEarlyFolds: ((body: FoldingBody<Tx>) => EarlyFolds) | undefined;
+
   /** Called when a transaction first needs its events. */
   readonly openEvents: ((tx: Tx) => BatchEvents) | undefined;
   /** Checks the net changes of the body. */
@@ -86,6 +90,24 @@ export class TransactionHooks<Tx> {
 export interface BodyWrites {
   hasEmitted(type: string): boolean;
   hasWritten(table: string): boolean;
+}
+
+/** What folds need of a body that reads the projections of its own events. */
+export interface FoldingBody<Tx> {
+  readonly events: readonly AnyEvent[] | undefined;
+  /** Runs folds whose writes the body can read, but that do not become part of its batch. */
+  foldEarly(fold: (tx: Tx) => void): void;
+  /** A table for those folds to write. */
+  foldedTable(name: string): UntypedTableReader;
+}
+
+/** Folds the events of one body while it runs. */
+export interface EarlyFolds {
+  /** Folds the new events into a table. Returns false if that table can only be computed after the body. */
+  catchUp(table: string): boolean;
+  /** True if `catchUp` may have changed a table. */
+  hasFolded(table: string): boolean;
+  end(): void;
 }
 
 /** What a transaction has collected for the field `events` of its batch. */

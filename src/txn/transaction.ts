@@ -11,13 +11,13 @@ import type { LazyWrites } from './lazy-writes.js';
 import { CheckedReader } from './reads/checked-reader.js';
 import { STALE_READS, type StaleReads } from './reads/read-stale.js';
 import { seededRandom } from './seeded-random.js';
-import type { BatchEvents, TransactionHooks } from './transaction-hooks.js';
+import type { BatchEvents, EarlyFolds, FoldingBody, TransactionHooks } from './transaction-hooks.js';
 import { UntypedTableWriter } from './writes/table-writer.js';
 import type { ConstraintChecks, Limits, RowHooks, WriteContext, WriteSettings } from './writes/write-context.js';
 import { isLongName, nameTooLong } from '../codecs/values/input-limits.js';
 import { protectTable } from '../engine/views/protected-table.js';
 
-type BodyHook = 'rows' | 'checkTable' | 'checkBodyRead' | 'checkDerivedRead' | 'openEvents';
+type BodyHook = 'rows' | 'checkTable' | 'checkBodyRead' | 'checkDerivedRead' | 'openEarlyFolds' | 'openEvents';
 
 /** Gives a transaction the old events of a stream, for a caller that can load them and run the transaction again. */
 export interface StreamLoader {
@@ -43,7 +43,7 @@ export interface TransactionStart {
 }
 
 /** A running transaction. It reads the head including its own writes. Its body gets a `PublicTransaction`. */
-export class OpenTransaction implements WriteContext {
+export class OpenTransaction implements WriteContext, FoldingBody<OpenTransaction> {
   readonly version = Infinity;
   /** Set while the body runs, if a hook watches what it reads. */
   readSet: WriteContext['readSet'];
@@ -99,6 +99,9 @@ export class OpenTransaction implements WriteContext {
   #earlierWrites: number | undefined;
   /** The types that the current body has emitted, among the first `count` events of the batch. */
   #emitted: { readonly types: Set<string>; count: number } | undefined;
+  #earlyFolds: EarlyFolds | undefined;
+  /** The version of the engine before the first of those folds. */
+  #unfoldedVersion: number | undefined;
   #random: (() => number) | undefined;
   #open = true;
 
@@ -144,6 +147,7 @@ export class OpenTransaction implements WriteContext {
   end(): void {
     this.#open = false;
     this.lazyWrites = undefined;
+    this.undoEarlyFolds();
   }
 
   abort(cause: unknown): MemoirError {
@@ -206,9 +210,51 @@ export class OpenTransaction implements WriteContext {
     return reader;
   }
 
-  checkRead(table: string): void {
-    const mayHaveWritten = this.engine.savepoint > 0 || this.batchEvents !== undefined;
-    if (mayHaveWritten && !this.allowsStaleReads) this.#hooks?.checkDerivedRead?.(table, this);
+  checkRead(table: string): UntypedTableReader | undefined {
+    if (this.allowsStaleReads) return this.#earlyFolds?.hasFolded(table) === true ? this.#unfolded(table) : undefined;
+    if (this.batchEvents !== undefined) this.#earlyFolds ??= this.#hooks?.openEarlyFolds?.(this);
+    if (this.#earlyFolds?.catchUp(table) !== true) this.checkInputUnchanged(table);
+    return undefined;
+  }
+
+  /** Throws if the body has written input of a derived table. */
+  checkInputUnchanged(table: string): void {
+    if (this.engine.savepoint > 0 || this.batchEvents !== undefined) this.#hooks?.checkDerivedRead?.(table, this);
+  }
+
+  foldEarly(fold: (tx: OpenTransaction) => void): void {
+    const { engine, bytes, changes, lazyWrites, violations } = this;
+    const refused = violations.length;
+    this.#unfoldedVersion ??= engine.captureVersion();
+    this.lazyWrites = undefined;
+    try {
+      engine.provisionally(() => fold(this));
+    } finally {
+      this.bytes = bytes;
+      this.changes = changes;
+      this.lazyWrites = lazyWrites;
+      if (violations.length > refused) violations.length = refused;
+    }
+  }
+
+  foldedTable(name: string): UntypedTableReader {
+    return this.writer(name);
+  }
+
+  /** Call before the folds that write the batch. */
+  undoEarlyFolds(): void {
+    if (this.#unfoldedVersion === undefined) return;
+    const folds = this.#earlyFolds!;
+    this.#unfoldedVersion = this.#earlyFolds = undefined;
+    this.engine.undoProvisional();
+    folds.end();
+  }
+
+  #unfolded(table: string): UntypedTableReader {
+    const { offset, lineage, filterRows, warn } = this;
+    const version = this.#unfoldedVersion!;
+    const state = { version, snapshotVersion: () => version, assertOpen: () => this.assertOpen(), readSet: undefined };
+    return new UntypedTableReader(this.engine.tables.get(table)!, { ...state, offset, lineage, filterRows, warn });
   }
 
   /** False if the body has used no table, stream or sequence, so that its outcome is the same in every state. */

@@ -118,7 +118,7 @@ function ambiguousError(path: Path, id: string): MemoirError {
   const reason = `${list}: an item has the field ${id}, which a newer release defines and this one does not`;
   const message =
     `${reason}, and it is not clear which item is which after the change. Leave the first field of an item as it ` +
-    'is, remove and add items in separate statements, and remove equal items together. If no release needs the ' +
-    'field any more, name it in `drop`';
+    'is, remove and add items in separate statements, and remove equal items together. The newer release ' +
+    'can make any change';
   return new MemoirError('SchemaIncompatible', message, { path: list, reasons: [reason] });
 }

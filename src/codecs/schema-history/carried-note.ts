@@ -27,8 +27,9 @@ export function writerNoteOf(releases: Releases): WriterNote | undefined {
     ...(previous?.folds ?? []).filter(isRemoved),
     ...projections.map((one) => {
       const own = Array.from(one.events.keys(), (type) => rootIdOf(type, 'events', ids));
+      const newer = newerFoldedBy(releases, one).keys();
       // Rows that are kept still have the effect of the folds that the projection no longer has.
-      const all = new Set([...own, ...(one.keepRows ? foldedBefore(releases, one) : [])]);
+      const all = new Set([...own, ...(one.keepRows ? foldedBefore(releases, one) : []), ...newer]);
       return [one.name, one.version, [...all].sort()] as const;
     }),
   ];
@@ -88,6 +89,15 @@ export function retiredFoldedBy(releases: Releases, projection: FoldingProjectio
     if (type === undefined || (type.last ?? -1) >= release) return [];
     return type.dropped !== undefined || retired.some((name) => hasName(type, name)) ? type.name : [];
   });
+}
+
+/** After a rollback: the event types that only a newer release defines, and folds in this projection, by their ids. */
+export function newerFoldedBy(releases: Releases, { name }: FoldingProjection): ReadonlyMap<string, string> {
+  const ids = releases.found.newest?.writer?.folds?.find((one) => one[0] === name)?.[2] ?? [];
+  const newer = new Map<string, string>();
+  for (const type of ids.flatMap((id) => findIdentity(releases.of().history.events, id) ?? []))
+    if (type.dropped === undefined && releases.isNewer(type)) for (const id of type.ids) newer.set(id, type.name);
+  return newer;
 }
 
 /** The retired fields of events that the stored rows of a projection's version can have folded. */

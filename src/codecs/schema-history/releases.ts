@@ -181,9 +181,14 @@ export class Releases {
     return second === undefined && first!.options === undefined && first!.number === undefined ? undefined : record;
   }
 
+  /** The number of the first release with this one's schema. A rollback returns to a lower number. */
+  get schemaNumber(): number {
+    return this.#resolve().firstWithSchema;
+  }
+
   /** True if an event type was first recorded after this release. */
   isNewer(type: RootIdentity): boolean {
-    return (type.definitions[0]?.[1] ?? -1) > this.#resolve().firstWithSchema;
+    return (type.definitions[0]?.[1] ?? -1) > this.schemaNumber;
   }
 
   /** For each effect, the event types that only later releases handle. Uses this release's type names if possible. */

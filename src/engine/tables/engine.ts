@@ -23,7 +23,9 @@ const LOAD_FLUSH_WRITES = 2 ** 20;
 export class Engine {
   #byName: Map<string, TableState>;
   #tables: TableState[];
-  readonly #rollbackLog = new RollbackLog<TableState>();
+  #rollbackLog = new RollbackLog<TableState>();
+  /** The writes of `provisionally`. */
+  #provisional: RollbackLog<TableState> | undefined;
   #version: number;
   /** The number of writes made by `load`. */
   #loaded = 0;
@@ -186,6 +188,31 @@ export class Engine {
       rollbackLog.pop();
     }
     this.isIntact = isIntact;
+  }
+
+  /**
+   * Runs work whose writes can be read, but do not belong to the transaction: its savepoints, rollbacks and changes
+   * ignore them. The transaction must have no writes to the same tables, now and when it calls `undoProvisional`, which
+   * it must do before it ends.
+   */
+  provisionally(work: () => void): void {
+    const own = this.#rollbackLog;
+    const provisional = (this.#rollbackLog = this.#provisional ??= new RollbackLog());
+    const from = provisional.length;
+    try {
+      work();
+    } finally {
+      this.#rollbackLog = own;
+      for (let position = from; position < provisional.length; position++)
+        provisional.tableAt(position).forgetWrites(provisional.slotAt(position));
+    }
+  }
+
+  undoProvisional(): void {
+    this.provisionally(() => {
+      this.rollback(0);
+      this.#rollbackLog.clear();
+    });
   }
 
   /**

@@ -9,8 +9,8 @@ export class Findings {
   readonly touched = new Map<string, number>();
   /** The tables of projections in which `eraseIn` has changed or removed a row, in any state. */
   readonly changedBySearch = new Set<string>();
-  /** Those of them that have lost a row, because its key has one of the texts. */
-  readonly removedBySearch = new Set<string>();
+  /** Those of them that have lost a row, because its key has one of the texts, each with the first such state. */
+  readonly removedBySearch = new Map<string, number>();
   /** True if a declared personal field held values of the erased row. */
   hasDeclaredValues = false;
 

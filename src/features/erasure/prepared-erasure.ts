@@ -249,7 +249,7 @@ export class PreparedErasure {
       const table = this.#attempt.parts.engine.tables.get(name)!;
       return fields === undefined && table.rowByKey(table.toPrimaryKey(key)) === undefined;
     };
-    return [...new Set([...patches.all.filter(isLost).map(({ table }) => table), ...findings.removedBySearch])];
+    return [...new Set([...patches.all.filter(isLost).map(({ table }) => table), ...findings.removedBySearch.keys()])];
   }
 }
 

@@ -23,9 +23,8 @@ export function skippedCheck({ releases, skippedEvents, rules }: SkippedCheckSet
       if (type?.dropped !== undefined) continue;
       const reason = `the stream ${show(stream)} has events of the type ${event}, which this release does not define`;
       if (type !== undefined && releases.isNewer(type)) {
-        const message =
-          `${reason}: it is older than the type, and cannot decide without them. Send the command to the newer ` +
-          'release; to ignore such events for good, name the type in `drop`';
+        const advice = 'Send the command to the newer release, or deploy that again';
+        const message = `${reason}: it is older than the type, and cannot decide without them. ${advice}`;
         throw releaseTooOld(message, reason, { stream, event });
       }
       if (rules.version === 0) continue;

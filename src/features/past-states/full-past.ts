@@ -59,7 +59,7 @@ export class FullPast implements PastSource {
   }
 
   *history(row: RowRef, query: HistoryQuery, pacer: Pacer) {
-    this.#parts().hiddenStates.check(row.table.name);
+    this.#parts().refusedReads.check(row.table.name);
     const changes = yield* pastHistory(this.#parts(), row, query, pacer);
     const [first] = changes;
     if (first !== undefined)
@@ -70,7 +70,7 @@ export class FullPast implements PastSource {
   *diff(query: DiffQuery, pacer: Pacer) {
     const parts = this.#parts();
     const { from, to, tables = parts.engine.tables } = query;
-    for (const table of tables.keys()) parts.hiddenStates.check(table);
+    for (const table of tables.keys()) parts.refusedReads.check(table);
     const isLenient = allowsIncomplete(parts);
     if (!isLenient) yield* refuseStaleDiff(parts, query, pacer);
     const changes = yield* migratedDiff(parts, query, pacer);
@@ -91,7 +91,7 @@ export class FullPast implements PastSource {
   }
 
   checkChanges(table: string): void {
-    this.#parts().hiddenStates.check(table);
+    this.#parts().refusedReads.check(table);
   }
 
   inSlices(work: (pacer: Pacer) => Steps<number>): Promise<number> {

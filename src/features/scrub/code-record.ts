@@ -42,14 +42,14 @@ export class CodeRecord {
   }
 
   hasChanged(definition: ProjectionDefinition): boolean {
-    return !this.#accepted.has(definition.name) && differsFrom(this.#parts.metadata.sequences, entryOf(definition));
+    return !this.#accepted.has(definition.name) && differsFrom(this.#parts.metadata.sequences, codeEntryOf(definition));
   }
 
   /** Lets the next batch record the text of a projection. */
   accept(definition: ProjectionDefinition): void {
     if (this.#accepted.has(definition.name)) return;
     this.#accepted.add(definition.name);
-    this.#due = [...this.#due, entryOf(definition)];
+    this.#due = [...this.#due, codeEntryOf(definition)];
   }
 
   #stamp(tx: OpenTransaction): void {
@@ -63,12 +63,12 @@ export class CodeRecord {
     if (typeof name !== 'string' || projectionStatus(tx.changedSequences, name) !== 'current') return;
     const rebuilt = this.#parts.projector!.definitions.find((one) => one.name === name);
     if (rebuilt === undefined) return;
-    const entry = entryOf(rebuilt);
+    const entry = codeEntryOf(rebuilt);
     this.#due = this.#due.filter(([other]) => other !== entry[0]);
     tx.setSequence(...entry);
   }
 }
 
-function entryOf(definition: ProjectionDefinition): SequenceEntry {
+export function codeEntryOf(definition: ProjectionDefinition): SequenceEntry {
   return codeEntry(definition.name, digestOf([definition.ownCode.map(codeOf), describeOutput(definition)]));
 }

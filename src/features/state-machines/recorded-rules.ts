@@ -1,7 +1,7 @@
 // Reads the outcome rules of stored entries. A release of a node records them among its digests. A machine without a
-// release records only its switch to the current rules.
+// release records only the version to which it has switched.
 
-import { CURRENT_RULES, type OutcomeRules } from '../../core/outcome-rules.js';
+import { CURRENT_RULES, type OutcomeRules, RULES_OF_VERSION_1 } from '../../core/outcome-rules.js';
 import { activeReleaseIn, type Digests } from '../../log/system-catalog/active-release.js';
 import { rulesVersionIn } from '../../log/system-catalog/rules.js';
 import type { Sequences } from '../../log/system-catalog/sequences.js';
@@ -54,9 +54,14 @@ export function oldRules(digests: Digests, unrecorded: UnrecordedRules): Outcome
 /** The rules of the entries that follow a state. */
 export function rulesIn(sequences: Sequences, unrecorded: UnrecordedRules): OutcomeRules {
   const { number, digests } = activeReleaseIn(sequences);
-  if (number > 0) return hasOldRules(digests) ? oldRules(digests, unrecorded) : CURRENT_RULES;
-  if (rulesVersionIn(sequences) > 0) return CURRENT_RULES;
+  if (number > 0) return hasOldRules(digests) ? oldRules(digests, unrecorded) : RULES_OF_VERSION_1;
+  if (rulesVersionIn(sequences) > 0) return switchedRules(rulesVersionIn(sequences));
   return { ...oldRules({}, unrecorded), updateCopy: unrecorded.updateCopy ?? 'deep' };
+}
+
+/** The rules of a version above 0. */
+export function switchedRules(version: number): OutcomeRules {
+  return version === 1 ? RULES_OF_VERSION_1 : CURRENT_RULES;
 }
 
 /** Replaces the digests of a release's rules by those of a record with rules of version 0. */

@@ -1,9 +1,9 @@
-// A machine without a release takes its outcome rules from its log. It switches to the current rules for good at the
-// operator's command, or at a marked command that begins the log, and that batch records it. Earlier entries get the
-// rules of version 0.
+// A machine without a release takes its outcome rules from its log. It switches to newer rules for good at the
+// operator's command, or at a marked command that begins the log, and that batch records their version. Earlier entries
+// get the rules of version 0.
 //
-// An empty machine marks its commands, since it cannot know its log. In an older log they are skipped, so that no
-// machine applies what one that knows only version 0 cannot.
+// An empty machine marks its commands, since it cannot know its log. In a log with older rules they are skipped, so
+// that no machine applies what one that knows only those rules cannot.
 
 import { json } from '../../codecs/json/json-codec.js';
 import { lockDates } from '../../codecs/values/read-only-dates.js';
@@ -14,30 +14,31 @@ import { guardBatch } from '../../log/batches/defensive-copies.js';
 import { recordRulesVersion } from '../../log/system-catalog/rules.js';
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';
-import { rulesIn, type UnrecordedRules } from './recorded-rules.js';
+import { rulesIn, switchedRules, type UnrecordedRules } from './recorded-rules.js';
 import { summarizeSnapshot } from './snapshot-summary.js';
 
 export class RuleSwitch {
   readonly #parts: EncodingParts;
   readonly #unrecorded: UnrecordedRules;
-  #hasSwitched = false;
+  /** The version to which the log has switched. */
+  #version = 0;
 
   constructor(parts: EncodingParts, unrecorded: UnrecordedRules) {
     this.#parts = parts;
     this.#unrecorded = unrecorded;
     parts.transactions.hooks.add('stamp', (tx) => {
-      if (this.#hasSwitched) recordRulesVersion(tx, CURRENT_RULES.version);
+      if (this.#version > 0) recordRulesVersion(tx, this.#version);
     });
     this.adoptState();
   }
 
   get hasSwitched(): boolean {
-    return this.#hasSwitched;
+    return this.#version > 0;
   }
 
-  /** True if the next command would get the current rules, given their mark. */
-  get isCurrent(): boolean {
-    return this.#hasSwitched || this.#isBlank;
+  /** The version of the rules that the next command gets if it is marked with that version. */
+  get nextVersion(): number {
+    return this.#version === 0 && this.#isBlank ? CURRENT_RULES.version : this.#version;
   }
 
   /** True if no command has left a trace. It reads only what a snapshot has, so all machines agree. */
@@ -48,17 +49,20 @@ export class RuleSwitch {
     return [...engine.tables.values()].every((table) => table.rowCountAt(engine.version) === 0);
   }
 
-  get #usesCurrent(): boolean {
-    return this.#parts.settings.rules.version === CURRENT_RULES.version;
-  }
-
-  /** Call before the command of an entry is decoded. Returns false if the entry must be skipped. */
-  beforeCommand(isMarked: boolean, isSwitch: boolean): boolean {
-    if (this.#hasSwitched) return true;
-    if (isMarked && !this.#isBlank) return false;
-    this.#hasSwitched = isMarked || isSwitch;
-    if (this.#hasSwitched) this.#switchRows();
-    else if (this.#usesCurrent) this.#use(rulesIn(this.#parts.metadata.settings, this.#unrecorded));
+  /**
+   * Call before the command of an entry is decoded. Returns false if the entry must be skipped.
+   *
+   * @param mark the version with which the command is marked, or 0
+   */
+  beforeCommand(mark: number, isSwitch: boolean): boolean {
+    const { settings, metadata } = this.#parts;
+    // memoir 0.13 does not mark its switch.
+    const isOfOperator = isSwitch && mark !== 1;
+    if (mark > this.#version && !isOfOperator && !this.#isBlank) return false;
+    this.#version = Math.max(this.#version, mark, isSwitch ? 1 : 0);
+    if (this.#version === settings.rules.version) return true;
+    if (this.#version > 0) this.#switchTo(switchedRules(this.#version));
+    else this.#use(rulesIn(metadata.settings, this.#unrecorded));
     return true;
   }
 
@@ -71,8 +75,9 @@ export class RuleSwitch {
   adoptState(): void {
     const { log, metadata } = this.#parts;
     const recorded = rulesIn(metadata.settings, this.#unrecorded);
-    this.#hasSwitched = recorded === CURRENT_RULES;
-    if (this.#hasSwitched || log.head === 0) this.#switchRows();
+    this.#version = recorded.version;
+    if (recorded.version > 0) this.#switchTo(recorded);
+    else if (log.head === 0) this.#switchTo(CURRENT_RULES);
     else this.#use(recorded);
   }
 
@@ -81,21 +86,22 @@ export class RuleSwitch {
   }
 
   /** Guards what is in memory as a restore would, so that a command that modifies it fails on every machine. */
-  #switchRows(): void {
-    if (this.#usesCurrent) return;
+  #switchTo(rules: OutcomeRules): void {
     const { engine, log, metadata, settings } = this.#parts;
-    this.#use(CURRENT_RULES);
+    const isGuarded = settings.rules.version > 0;
+    this.#use(rules);
+    if (isGuarded) return;
     // In development mode, callers get cached copies of what has a mutable Date.
     const lockCopy = (value: unknown): void => void (settings.development && lockDates(protect(value)));
     for (const { rows } of engine.tables.values())
       for (const [, row] of rows.entries()) {
         lockCopy(row);
-        guardRow(row, CURRENT_RULES);
+        guardRow(row, rules);
       }
     for (let offset = Math.min(log.floor, log.head); offset <= log.head; offset++) {
       const batch = log.find(offset) ?? metadata.newest;
       lockCopy(batch);
-      if (batch !== undefined) guardBatch(batch, CURRENT_RULES);
+      if (batch !== undefined) guardBatch(batch, rules);
     }
   }
 }

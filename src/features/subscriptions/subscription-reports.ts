@@ -175,7 +175,7 @@ export class Reports {
 
   waitsForRelease(event: string, offset: number): void {
     const cause = `batch ${offset} has events of the type ${event}, which only a newer release defines`;
-    const what = `waits for that release: ${cause}. To go on without them, name the type in \`drop\``;
+    const what = `waits for that release: ${cause}. It continues when that release is deployed again`;
     this.#warn('SubscriptionStuck', what, { event, offset });
   }
 

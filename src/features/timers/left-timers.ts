@@ -1,13 +1,16 @@
-// A release parks a timer whose definition it lacks, typically after a rollback. Such a timer needs no `retryTimer`: it
-// is "left" to any release that has the definition, which retries it automatically.
+// After a rollback, a release parks the timers whose definitions it lacks, and those whose commands need data that only
+// a newer release understands. Such a timer needs no `retryTimer`: it is "left" to a release that has the definition,
+// or that is newer, which retries it automatically.
 
+import { Releases } from '../../codecs/schema-history/releases.js';
+import { MemoirError } from '../../platform/errors.js';
 import { TIMERS_TABLE } from '../../codecs/schema/table-roles.js';
 import type { StoreParts } from '../../core/store-parts.js';
 import type { Listener } from '../../log/memory/feed.js';
 import type { EventDefinitions } from '../events/emitted-events.js';
 import { LEFT_PREFIX } from '../events/stored-event.js';
 import { ExpiringTable } from '../expiry/expiring-table.js';
-import { checkDefinitionsOf } from './fire-timer.js';
+import { checkDefinitionsOf, storedMessage } from './fire-timer.js';
 import type { TimerCommands } from './run-command.js';
 import { PARKED_INDEX, type TimerRow } from './timer-row.js';
 import { timerTableIn } from './timer-table.js';
@@ -15,6 +18,7 @@ import { timerTableIn } from './timer-table.js';
 export interface TimerDefinitions extends TimerCommands {
   readonly events: EventDefinitions;
   readonly repeats: ReadonlyMap<string, unknown>;
+  readonly releases?: Releases | undefined;
 }
 
 type LeftTimerParts = Pick<StoreParts, 'engine' | 'feed'> & { readonly settings: TimerDefinitions };
@@ -27,6 +31,23 @@ export function hasDefinitionsFor(row: TimerRow, settings: TimerDefinitions): bo
   } catch {
     return false;
   }
+}
+
+/** Follows `LEFT_PREFIX` in the error of a timer for which a release was too old. */
+const NEWER_THAN = /^newer than schema (\d+): /;
+
+/** The error with which a timer is parked. Its beginning says which releases retry it. */
+export function parkingError(row: TimerRow, cause: unknown, settings: TimerDefinitions): string {
+  const message = storedMessage(cause);
+  if (!hasDefinitionsFor(row, settings)) return LEFT_PREFIX + message;
+  const isTooOld = cause instanceof MemoirError && cause.reason === 'ReleaseTooOld' && settings.releases !== undefined;
+  return isTooOld ? `${LEFT_PREFIX}newer than schema ${settings.releases.schemaNumber}: ${message}` : message;
+}
+
+function isLeftTo(row: TimerRow, settings: TimerDefinitions): boolean {
+  const [, tooOld] = NEWER_THAN.exec(row.parked!.error.slice(LEFT_PREFIX.length)) ?? [];
+  const isNewer = tooOld === undefined || (settings.releases?.schemaNumber ?? 0) > Number(tooOld);
+  return isNewer && hasDefinitionsFor(row, settings);
 }
 
 /** Finds timers that were parked for lack of a definition that this release has. */
@@ -65,7 +86,7 @@ export class LeftTimers implements Listener {
   #ownKeys(): string[] {
     const { settings } = this.#parts;
     this.deliver ??= ({ meta }) => 'parkedTimer' in meta && this.reset();
-    this.#keys ??= this.#search().flatMap((row) => (hasDefinitionsFor(row, settings) ? row.timerKey : []));
+    this.#keys ??= this.#search().flatMap((row) => (isLeftTo(row, settings) ? row.timerKey : []));
     return this.#keys;
   }
 

@@ -18,11 +18,10 @@ import { PublicTransaction } from '../../txn/transaction.js';
 import { Rejection, rejectionReason } from '../commands/rejection.js';
 import type { EventParts } from '../events/events-feature.js';
 import { oldDataOf, type OldData } from '../past-states/old-data.js';
-import { LEFT_PREFIX } from '../events/stored-event.js';
 import { Alarm, type DueWork } from '../expiry/alarm.js';
 import { ExpiryClock } from '../expiry/expiry-clock.js';
-import { fireTimer, firingMeta, parkedError, parkTimer, storedMessage } from './fire-timer.js';
-import { hasDefinitionsFor } from './left-timers.js';
+import { fireTimer, firingMeta, parkedError, parkTimer } from './fire-timer.js';
+import { parkingError } from './left-timers.js';
 import { nextTimeOf } from './next-time.js';
 import { runCommandOf } from './run-command.js';
 import { commandOfTimer, type TimerRow } from './timer-row.js';
@@ -165,7 +164,7 @@ export class TimerRunner implements DueWork {
     } catch (cause) {
       if (missed.exist()) return { kind: 'none' };
       if (cause instanceof MemoirError && STORE_FAILURES.has(cause.code)) throw cause;
-      const error = (hasDefinitionsFor(row, settings) ? '' : LEFT_PREFIX) + storedMessage(cause);
+      const error = parkingError(row, cause, settings);
       transactions.append((tx) => parkTimer(tx, row, error), { parkedTimer: row.timerKey });
       return { kind: 'parked', error: parkedError(row, cause) };
     }

@@ -93,7 +93,7 @@ function refuseUnknownEvents({ settings }: UndoParts, { offset, events }: AnyBat
     if (type?.dropped !== undefined) continue;
     const event = type?.name ?? id;
     const reason = `batch ${offset} emitted ${event}, which this release does not define`;
-    const message = `${reason}: undo it with a release that does, or name the type in \`drop\``;
+    const message = `${reason}: undo it with a release that does`;
     throw releaseTooOld(message, reason, { offset, event });
   }
 }
@@ -101,8 +101,8 @@ function refuseUnknownEvents({ settings }: UndoParts, { offset, events }: AnyBat
 function partialError(offset: number): MemoirError {
   return new MemoirError(
     'SchemaIncompatible',
-    `batch ${offset} cannot be undone, because it also changed tables that are not defined here: define them, or ` +
-      'open the log with `drop` if they are no longer needed',
+    `batch ${offset} cannot be undone, because it also changed tables that are not defined here: undo it with ` +
+      'a release that defines them',
     { offset },
   );
 }

@@ -29,7 +29,7 @@
 
 import { ATTEMPT_PREFIX } from './attempts.js';
 import { ENVIRONMENT_PREFIX } from './environment.js';
-import { codeSequence, dependencySequences, hiddenStateSequence, rebuildsIn } from './projection-dependencies.js';
+import { dependencySequences, findingSequences, rebuildsIn } from './projection-dependencies.js';
 import { isProjectionVersion, projectionsIn, projectionStatus, VERSION_PREFIX } from './projection-versions.js';
 import { RESTORE_PREFIX } from './restores.js';
 import { isHashedSequence, isSetting, type BatchSequences, type SequenceEntry, type Sequences } from './sequences.js';
@@ -49,9 +49,7 @@ export function recordsProjection(sequences: BatchSequences, projection: string)
 
 /** Drops the versions and dependencies of all projections but these. */
 export function withoutUnknownProjections(sequences: Sequences, projections: readonly { name: string }[]): Sequences {
-  const known = new Set(
-    projections.flatMap(({ name }) => [...projectionSequences(name), codeSequence(name), hiddenStateSequence(name)]),
-  );
+  const known = new Set(projections.flatMap(({ name }) => [...projectionSequences(name), ...findingSequences(name)]));
   const isOfProjection = (name: string): boolean =>
     isProjectionVersion(name) || !(isHashedSequence(name) || OTHER_UNHASHED.some((prefix) => name.startsWith(prefix)));
   return new Map([...sequences].filter(([name]) => known.has(name) || !isOfProjection(name)));

@@ -28,6 +28,11 @@ export class TableComparison {
     this.#rebuilt = new SeenRows(rebuilt);
   }
 
+  /** The number of differing rows that `compare` has found. */
+  get size(): number {
+    return this.#writes.length;
+  }
+
   /** Only the stored table may change between the steps. @param rows of the rebuilt table, in the order of keys */
   *compare(rows: Iterable<Row>): Generator<undefined> {
     for (const row of rows) {

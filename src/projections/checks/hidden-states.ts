@@ -2,29 +2,28 @@
 // state machine. If wrong rows may have been committed, the pipeline's tables and those of its readers cannot be read.
 // The log records that, and the record holds for the same version and text until a scrub of the whole log finds none.
 
+import { RefusedReads } from './refused-reads.js';
 import type { StoreParts } from '../../core/store-parts.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { hiddenStateSequence } from '../../log/system-catalog/projection-dependencies.js';
 import type { SequenceEntry } from '../../log/system-catalog/sequences.js';
-import { detached } from '../../platform/async/async-context.js';
 import { MemoirError } from '../../platform/errors.js';
 import { digestOf } from '../building/dependency-record.js';
 import { withReaders } from '../building/projection-versions.js';
 import { codeOf } from '../definition/fold-indexes.js';
 import { DURABLE_ADVICE, type LastingRun, type StateSearch } from '../definition/pipeline-contract.js';
 import { inputsIn, type ProjectionDefinition } from '../definition/projection.js';
-import type { ProjectionPast } from '../past/projection-past.js';
 import type { Projector } from '../projector.js';
 import { failBatch, searchWhileRunning } from './state-search.js';
 
-type Used = 'log' | 'feed' | 'views' | 'liveQueries' | 'transactions' | 'metadata' | 'engine' | 'committer';
+type Used = 'log' | 'feed' | 'transactions' | 'metadata' | 'engine' | 'committer';
 type Parts = Pick<StoreParts, Used> & { readonly settings: StoreParts['settings'] & { readonly machine?: unknown } };
 
 export class HiddenStates {
   /** For the store's transactions. */
   readonly search: StateSearch;
   readonly #parts: Parts;
-  readonly #past: ProjectionPast;
+  readonly #refused: RefusedReads;
   readonly #projector: () => Projector;
   /** The pipelines whose rows are refused, each with the batch that has shown its state; undefined for a record. */
   readonly #found = new Map<ProjectionDefinition, number | undefined>();
@@ -33,13 +32,12 @@ export class HiddenStates {
   /** What the next batch records, unless the log has it. */
   readonly #due = new Map<string, number>();
   #appendBatch: (() => void) | undefined;
-  #isRestricting = false;
   #hasUncheckedInput = false;
   #scrubbedAt = 0;
 
-  constructor(parts: Parts, past: ProjectionPast, projector: () => Projector) {
+  constructor(parts: Parts, refused: RefusedReads, projector: () => Projector) {
     this.#parts = parts;
-    this.#past = past;
+    this.#refused = refused;
     this.#projector = projector;
     this.search = {
       ...searchWhileRunning(parts.settings, (found, inputs) => this.#onFoundInTransaction(found, inputs)),
@@ -101,7 +99,7 @@ export class HiddenStates {
   acquit(definition: ProjectionDefinition): void {
     if (this.#found.get(definition) !== undefined) return;
     this.#due.set(hiddenStateSequence(definition.name), 0);
-    if (this.#found.delete(definition)) this.#resetReads();
+    if (this.#found.delete(definition)) this.#refused.update(this.#check);
   }
 
   /** Gives transactions the scrub's second subscription. Returns false if they need none, or are beyond its offset. */
@@ -119,13 +117,8 @@ export class HiddenStates {
     for (const [definition, offset] of parent.#found) this.#add(definition, offset);
   }
 
-  /** @throws `ProjectionStale` if the rows of a table are refused */
-  check(table: string): void {
-    if (this.#found.size === 0) return;
-    const { settings, transactions, log } = this.#parts;
-    // Other nodes may not have found the state, and a command must have the same outcome on all.
-    if (settings.machine !== undefined && transactions.isOpen) return;
-    const all = this.#projector().definitionsAt(log.head);
+  readonly #check = (table: string): void => {
+    const all = this.#projector().definitionsAt(this.#parts.log.head);
     for (const [pipeline, offset] of this.#found) {
       // Each store and each rebuild has its own copy of a definition.
       const isSame = (one: ProjectionDefinition): boolean => one.pipeline?.newRun === pipeline.pipeline!.newRun;
@@ -137,26 +130,11 @@ export class HiddenStates {
       const fields = { table, projection: owner.name, ...(offset !== undefined && { offset }) };
       throw new MemoirError('ProjectionStale', message, { reason: 'HiddenState', ...fields });
     }
-  }
+  };
 
   #add(definition: ProjectionDefinition, offset: number | undefined): void {
-    if (!this.#isRestricting) {
-      this.#isRestricting = true;
-      this.#past.restrict((check) => (table, at) => {
-        this.check(table);
-        check(table, at);
-      });
-      this.#parts.transactions.hooks.set('checkBodyRead', 'projections', (table) => this.check(table));
-    }
     this.#found.set(definition, offset);
-    this.#resetReads();
-  }
-
-  #resetReads(): void {
-    const { views, feed, liveQueries } = this.#parts;
-    // The newest view keeps the readers that it has checked.
-    views.reset();
-    void Promise.resolve().then(() => feed.closed || feed.after(() => detached(() => liveQueries.reset())));
+    this.#refused.update(this.#check);
   }
 
   /** Takes the records of a batch, or all. Another process may have written them. */
@@ -170,7 +148,7 @@ export class HiddenStates {
       if (this.#due.get(sequence) === value) this.#due.delete(sequence);
       if (this.#found.get(definition) !== undefined) continue;
       if (value === recordOf(definition)[1]) this.#add(definition, undefined);
-      else if (this.#found.delete(definition)) this.#resetReads();
+      else if (this.#found.delete(definition)) this.#refused.update(this.#check);
     }
   }
 

@@ -71,8 +71,8 @@ export interface ProjectionSources<S extends Tables, E extends Events> extends K
   readonly name: string;
   /**
    * A new number rebuilds the projection without a comparison. The scrub repairs changed folds without it, so you need
-   * it only where the scrub cannot compare: with `keepRows`, `createFsm`, a `migrate` step for the projection's table,
-   * or a log that lacks its first batches. Default: 1.
+   * it only where the scrub cannot compare: with `keepRows`, `createFsm`, or a `migrate` step for the projection's
+   * table. Default: 1.
    */
   readonly version?: number;
   /**

@@ -1,16 +1,12 @@
+import { type Kept, StateIdentity } from './state-identity.js';
 import { defer, isObservable, map, merge, mergeMap, type Observable, type OperatorFunction } from 'rxjs';
 
 import { equalPlain } from '../../codecs/values/equality.js';
 import { isPlainObject } from '../../codecs/values/plain-data.js';
 import { invalidDefinition as invalid, refuseUnknownOptions, show } from '../../platform/errors.js';
 import { scanStep, sortedScanStep, type Accumulator } from './durable-scan.js';
-import { OperatorStates, sortedCopy, type DurableRun } from './durable-state.js';
+import { OperatorStates, type DurableRun } from './durable-state.js';
 import type { DurableOperators, DurableOptions, DurableStep } from './durable-types.js';
-
-/** Wraps a value that may be undefined, which as a state would mean that there is none. */
-interface Kept<A> {
-  readonly value: A;
-}
 
 type Step = <A, S, B>(
   name: string,
@@ -34,6 +30,7 @@ export const REFUSING_OPERATORS: DurableOperators = {
 /** Creates the operators for one subscription of a pipeline. */
 export function durableOperators(run: DurableRun): DurableOperators {
   const step = stepOperator(run);
+  const identity = new StateIdentity(run);
   return {
     step: (name, next, options) => step(name, next, checked(name, options, ['per']).per),
 
@@ -43,7 +40,8 @@ export function durableOperators(run: DurableRun): DurableOperators {
       const refuseScan = (problem: string): never => refuse(run, name, problem);
       if (run.rules.version >= 1 && (rest as unknown[]).length === 0) refuseScan('needs a seed, as its third argument');
       const sorted = sortedScanStep(accumulator, seed);
-      const ordered = scanStep(accumulator, seed, refuseScan);
+      const ordered = scanStep(accumulator, seed, refuseScan, identity);
+      identity.addSeed(name, seed);
       // A machine can switch its rules while a subscription lasts.
       const next: typeof ordered = (state, input) => (run.rules.version === 0 ? sorted : ordered)(state, input);
       return step(name, next, per);
@@ -52,25 +50,30 @@ export function durableOperators(run: DurableRun): DurableOperators {
     pairwise: <A>(name: string, options?: DurableOptions<A>) =>
       step<A, Kept<A>, [A, A]>(
         name,
-        (last, value) => ({ state: { value }, emit: last === undefined ? [] : [[last.value, sortedCopy(value)]] }),
+        (last, value) => ({
+          state: identity.keep(value),
+          emit: last === undefined ? [] : [identity.pair(last, value)],
+        }),
         checked(name, options, ['per']).per,
       ),
 
     distinctUntilChanged<A>(name: string, options?: DurableOptions<A> & { equals?: (a: A, b: A) => boolean }) {
       const { per, equals = (a: A, b: A) => a === b || equalPlain(a, b) } = checked(name, options, ['per', 'equals']);
       const next = (last: Kept<A> | undefined, value: A): DurableStep<Kept<A>, A> =>
-        last !== undefined && equals(last.value, sortedCopy(value))
+        last !== undefined && equals(...identity.pair(last, value))
           ? { state: last }
-          : { state: { value }, emit: [value] };
+          : { state: identity.keep(value), emit: [value] };
       return step(name, next, per);
     },
 
-    withLatestFrom: (name, other, keys) => withLatestFrom(step, name, other, checked(name, keys, ['per', 'otherPer'])),
+    withLatestFrom: (name, other, keys) =>
+      withLatestFrom(step, identity, name, other, checked(name, keys, ['per', 'otherPer'])),
   };
 }
 
 function withLatestFrom<A, B>(
   step: Step,
+  identity: StateIdentity,
   name: string,
   other: Observable<B>,
   { per, otherPer }: DurableOptions<A> & { readonly otherPer?: (value: B) => unknown },
@@ -82,7 +85,9 @@ function withLatestFrom<A, B>(
   const pair = step<Input, Kept<B>, [A, B]>(
     name,
     (latest, { isOther, value }) =>
-      isOther ? { state: { value } } : { state: latest, emit: latest === undefined ? [] : [[value, latest.value]] },
+      isOther
+        ? { state: identity.keep(value) }
+        : { state: latest, emit: latest === undefined ? [] : [[value, identity.restore(latest)]] },
     ({ isOther, value }) => (isOther ? otherPer?.(value) : per?.(value)),
   );
   // `other` is subscribed first, as in RxJS 7, so it counts for a value that comes from the same event.

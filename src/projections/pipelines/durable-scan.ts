@@ -1,6 +1,7 @@
 // `durable.scan` gives the results of RxJS's `scan`. A stored state is a tree with sorted properties, of which none is
 // undefined. So it also records their order, unless the seed implies it, and the objects that it holds twice.
 
+import { type Kept, StateIdentity } from './state-identity.js';
 import { ValueError } from '../../codecs/bytes/value-error.js';
 import { equalPlain } from '../../codecs/values/equality.js';
 import { getOwn, isPlainObject, setOwn } from '../../codecs/values/plain-data.js';
@@ -22,8 +23,7 @@ interface Layout {
   readonly shared?: readonly (readonly [number, number])[] | undefined;
 }
 
-export interface Scanned<S> extends Layout {
-  readonly value: S;
+export interface Scanned<S> extends Layout, Kept<S> {
   /** The index of the next value. Unknown for a state that has begun under the outcome rules of version 0. */
   readonly index?: number | undefined;
 }
@@ -35,13 +35,24 @@ const NO_INDEX =
   'state';
 
 /** Returns the function for `durable.step`. @param refuse stops the pipeline, and throws */
-export function scanStep<S, A>(accumulator: Accumulator<S, A>, seed: S, refuse: (problem: string) => never) {
+export function scanStep<S, A>(
+  accumulator: Accumulator<S, A>,
+  seed: S,
+  refuse: (problem: string) => never,
+  identity: StateIdentity,
+) {
   const unknownIndex = Object.create({ [Symbol.toPrimitive]: () => refuse(NO_INDEX) }) as number;
   return (state: Scanned<S> | undefined, input: A): DurableStep<Scanned<S>, S> => {
-    const last = state ?? { value: seed, index: 0, ...layoutOf(seed, seed) };
-    const value = accumulator(arranged(last, seed) as S, input, last.index ?? unknownIndex);
+    const last = state ?? { ...identity.keep(seed), index: 0, ...layoutOf(seed, seed) };
+    const objects: unknown[] = [];
+    const copy = arranged(last, seed, objects) as S;
+    identity.addRead(objects);
+    let value = accumulator(copy, input, last.index ?? unknownIndex);
+    // The copy has shown that the accumulator does not modify its state, so the seed itself can take its place.
+    const isSeed = last.seedOf !== undefined && (state === undefined || identity.restore(state) === seed);
+    if (isSeed && equalPlain(seed, copy)) value = accumulator(seed, input, last.index ?? unknownIndex);
     const index = last.index === undefined ? undefined : last.index + 1;
-    return { state: { value, index, ...layoutOf(value, seed, input) }, emit: [value] };
+    return { state: { value, seedOf: identity.seedOf(value), index, ...layoutOf(value, seed, input) }, emit: [value] };
   };
 }
 
@@ -54,11 +65,10 @@ export function sortedScanStep<S, A>(accumulator: Accumulator<S, A>, seed: S) {
   };
 }
 
-/** Copies a state, and gives it the recorded layout. */
-function arranged(state: Scanned<unknown>, wholeSeed: unknown): unknown {
+/** Copies a state, and gives it the recorded layout. @param copies receives the objects of the copy */
+function arranged(state: Scanned<unknown>, wholeSeed: unknown, copies: unknown[]): unknown {
   const orders = (state.orders ?? []).values();
   const firstPlaces = state.shared && new Map(state.shared);
-  const copies: unknown[] = [];
   let places = 0;
   function visit(value: unknown, seed: unknown): unknown {
     if (typeof value !== 'object' || value === null) return value;

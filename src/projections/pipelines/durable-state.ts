@@ -18,6 +18,8 @@ export interface DurableRun {
   /** Returns a number that identifies the current event or change. */
   readonly inputId: () => number;
   readonly isSubscribing: () => boolean;
+  /** False in a batch in which operators pass on only copies of their states: see `copyingBatches`. */
+  readonly keepsIdentity: () => boolean;
   /** Stops the pipeline, even if an operator catches the error. */
   readonly fail: (cause: unknown) => void;
 }

@@ -151,7 +151,9 @@ export class ReplicatedStore {
       logKind,
     });
     await checkFit(recovery, log);
-    return new ReplicatedStore(log, cluster, { recovery, schedule, consumers });
+    const store = new ReplicatedStore(log, cluster, { recovery, schedule, consumers });
+    await store.parts.scrub.compareNewestInputs();
+    return store;
   }
 
   /** What is added to an offset to get its index. */

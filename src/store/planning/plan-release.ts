@@ -1,3 +1,5 @@
+import { lacksFolds } from '../../projections/building/newer-events.js';
+import type { ProjectionDefinition } from '../../projections/definition/projection.js';
 import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
@@ -250,6 +252,8 @@ class Rehearsal {
     for await (const entry of this.#log.read(this.#head + 1)) this.#addWork(decode(entry));
     for (const definition of parts.projector?.definitions ?? []) {
       if (this.#built.has(definition.name)) continue;
+      if (lacksFolds(definition, parts.settings)) this.#changes.push(rollbackOf(definition, parts));
+      if (parts.projectionPast.stale.at(parts.log.head).includes(definition.name)) continue;
       this.#checks.set(definition.name, await checkPlanned(definition, parts, log, this.#listsChecks));
     }
   }
@@ -318,6 +322,14 @@ class Rehearsal {
 function buildOf(projection: string): ReleaseChange {
   const note = 'while both write, reading it can throw ProjectionStale';
   return { ...changeOf(`builds the projection ${projection}`, 'safe', note), overlapping: 'limited' };
+}
+
+/** What a release does with a projection in which a newer one has folded event types that it lacks. */
+function rollbackOf({ name }: ProjectionDefinition, { projectionPast, log }: FullParts): ReleaseChange {
+  const isRefused = projectionPast.stale.at(log.head).includes(name);
+  const what = isRefused ? `refuses reads of the projection ${name}` : `continues the rows of the projection ${name}`;
+  const note = 'a newer release folds event types in it that this one lacks, and rebuilds it when it returns';
+  return { ...changeOf(what, 'safe', note), overlapping: 'limited' };
 }
 
 function worstOf(all: readonly Safety[]): Safety {

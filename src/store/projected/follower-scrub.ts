@@ -21,7 +21,7 @@ import { StandaloneProjection, tablesForFollower } from '../../projections/build
 import { sourceBatches } from '../../projections/chains/source-batches.js';
 import { inputOfLog, type CheckedLog } from '../../projections/checks/check-input.js';
 import { compareProjection, differencesFrom } from '../../projections/checks/compare-projection.js';
-import { reportRepair, type Finding } from '../../projections/checks/fold-changed.js';
+import { type Finding, findingOf, reportRepair } from '../../projections/checks/fold-changed.js';
 import { failBatch } from '../../projections/checks/state-search.js';
 import type { ProjectionDefinition } from '../../projections/definition/projection.js';
 import { canBuild } from '../../projections/new-build.js';
@@ -44,6 +44,7 @@ export class FollowerScrub {
   failure: MemoirError | undefined;
   readonly #start: ProjectedStart;
   readonly #scrubbed: Scrubbed;
+  readonly #hasOtherCode: boolean;
   /** Identifies the scrub that runs. */
   #running: object | undefined;
   #rehearsal: Rehearsal | undefined;
@@ -53,10 +54,11 @@ export class FollowerScrub {
   constructor(start: ProjectedStart, scrubbed: Scrubbed) {
     this.#start = start;
     this.#scrubbed = scrubbed;
+    this.#hasOtherCode = start.start.hasOtherCode === true;
   }
 
   get isAwaited(): boolean {
-    return this.#running !== undefined && this.#start.source.scrub.code.isLogShort;
+    return this.#running !== undefined && (this.#hasOtherCode || this.#start.source.scrub.code.isLogShort);
   }
 
   begin(definition: ProjectionDefinition, isOfSnapshot = true): void {
@@ -139,7 +141,7 @@ export class FollowerScrub {
       };
       const state = { ...captureState(parts, undefined, definition, pacer), source, log };
       const { differences, skipped } = yield* compareProjection(state);
-      return { projection: definition.name, offset: state.last.offset, differences: skipped ? [] : differences };
+      return findingOf(definition.name, state.last.offset, skipped ? [] : differences);
     });
   }
 
@@ -169,7 +171,7 @@ export class FollowerScrub {
           state.searchAsUsual();
           this.#scrubbed.adopt(state);
         }
-        return { projection: definition.name, offset: parts.log.head, differences };
+        return findingOf(definition.name, parts.log.head, differences);
       });
     } finally {
       release();

@@ -19,7 +19,7 @@ export function refuseStaleSources(
   };
   projectionPast.restrict((ownCheck) => (table, offset) => {
     ownCheck(table, offset);
-    for (const name of derived) source.hiddenStates.check(name);
+    for (const name of derived) source.refusedReads.check(name);
     if (refusalOf(checkSources, table, source.log.head) !== undefined) checkSources(table, offset);
     // The projection has skipped the batches of an online build.
     else if (from === 'log' && source.settings.rebuild === 'online')

@@ -1,3 +1,4 @@
+import { lacksFolds } from '../../projections/building/newer-events.js';
 import { storedVersion } from '../../log/system-catalog/projection-versions.js';
 import { hasLostFields } from '../../projections/building/copied-rows.js';
 import { rebuiltBy, withReaders } from '../../projections/building/projection-versions.js';
@@ -150,7 +151,7 @@ export class RebuildScheduler implements Listener {
       hasWholeLog: hasWholeLog(parts.retained, writer),
       tolerated: ['noBackfill', 'searched'],
     });
-    return obstacles.length === 0;
+    return obstacles.length === 0 && !lacksFolds(definition, parts.settings);
   }
 
   async #rebuild(definition: ProjectionDefinition): Promise<void> {

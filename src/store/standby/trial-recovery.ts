@@ -73,11 +73,14 @@ export async function recoverOnTrial(
 }
 
 /** Compares a long log while the writer serves. A short one is compared at the takeover, with its last batches. */
-async function compareChangedCode({ parts: { scrub }, archive }: RecoveredStore, checkWanted: () => void) {
+async function compareChangedCode({ parts, archive }: RecoveredStore, checkWanted: () => void) {
+  const { scrub, differingRows } = parts;
   if (scrub.code.isLogShort) return undefined;
   scrub.repairer = () => Promise.resolve('this process is a standby. It rebuilds them when it takes over');
   scrub.start({ stored: archive });
   const compared = scrub.waitIfNeeded();
   while (!(await settlesWithin(CHECK_MS, compared))) checkWanted();
+  // The store that takes over inherits the checks of reads, and finds the differences again.
+  differingRows.clear();
   return scrub.code.accepted;
 }

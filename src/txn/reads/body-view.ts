@@ -11,7 +11,7 @@ class BodyView extends PinnedView {
   constructor(
     engine: Engine,
     base: PinnedView,
-    readonly checkRead: (table: string) => void,
+    readonly checkRead: (table: string) => undefined,
   ) {
     const readerOf = (table: TableState): CheckedReader => new CheckedReader(table, this);
     super(engine, { readerOf, ...base.state }, base.lineage);
@@ -36,7 +36,7 @@ class BodyView extends PinnedView {
 }
 
 /** The view that a body gets from the store. Others may share `facade`, so the check needs a view of its own. */
-export function checkedView(engine: Engine, facade: ViewFacade, checkRead: (table: string) => void): ViewFacade {
+export function checkedView(engine: Engine, facade: ViewFacade, checkRead: (table: string) => undefined): ViewFacade {
   const View = facade.constructor as typeof ViewFacade;
   return new View(new BodyView(engine, ViewFacade.viewOf(facade), checkRead));
 }

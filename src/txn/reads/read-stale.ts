@@ -7,8 +7,9 @@ export interface StaleReads {
 }
 
 /**
- * Reads projections as they were before the transaction, even if it has changed their input. Such a read otherwise
- * throws. Other tables include the transaction's writes, as always.
+ * Reads projections as they were before the transaction, even if it has changed their input. Otherwise, a projection
+ * includes the events of the body if it has no `sources`, and reading it throws if it has. Other tables include the
+ * transaction's writes, as always.
  *
  * A refused read throws `OptionInvalid`, with the reason `ReadAfterWrite`. A scan that was created before the first
  * write stays usable. The same holds for a read through the store, such as `store.now()`, of a table that the body of

@@ -8,6 +8,7 @@ import { program, summaryOf } from '../../compatibility/golden/generators/nodes/
 import type { StoredLog } from '../../compatibility/golden/generators/releases/clusters-1f6edc7.js';
 import golden from '../../compatibility/golden/rules-e1a2723.json' with { type: 'json' };
 import switched from '../../compatibility/golden/switched-8.json' with { type: 'json' };
+import switchedAgain from '../../compatibility/golden/switched-9.json' with { type: 'json' };
 import { decoded } from '../../support/state-machines/nodes.js';
 import { lastOldOffset, oldCluster, upgradeThrough } from '../../support/state-machines/old-clusters.js';
 import { tableIn } from '../../support/state-machines/untyped-reads.js';
@@ -54,7 +55,7 @@ describe('a machine with entries of 0.12', () => {
     }
     expect([formatOf(fsm.encode('fill', null)), rejected()]).toEqual([1, []]);
     for (const data of fsm.setupEntries({ upgrade: true })) propose(data);
-    expect([formatOf(fsm.encode('fill', null)), rejected()]).toEqual([4, REFUSED]);
+    expect([formatOf(fsm.encode('fill', null)), rejected()]).toEqual([7, REFUSED]);
     expect([...fsm.setupEntries({ upgrade: true })]).toEqual([]);
   });
 
@@ -104,16 +105,26 @@ describe('a machine with entries of 0.12', () => {
     fsm.apply(decoded(plainMachine!.entries)[0]!);
     expect(await format()).toBeLessThanOrEqual(6);
     for (const data of fsm.setupEntries({ upgrade: true })) propose(data);
-    expect(await format()).toBe(8);
+    expect(await format()).toBe(9);
   });
 
-  it('replays the stored switch, and restores the snapshot after it', async () => {
-    const [replayed, restored] = [machine(), machine()];
-    replayed.fsm.applyBatch(decoded(switched.entries));
-    await restored.fsm.restore(Buffer.from(switched.snapshot, 'base64'));
-    for (const { fsm, rejected } of [replayed, restored])
-      expect([fsm.stateHash(), rejected()]).toEqual([switched.stateHash, REFUSED]);
-  });
+  it.each([
+    [4, switched],
+    [7, switchedAgain],
+  ])(
+    'replays the stored switch to entries of format %i, and restores the snapshot after it',
+    async (format, stored) => {
+      const [replayed, restored] = [machine(), machine()];
+      replayed.fsm.applyBatch(decoded(stored.entries));
+      await restored.fsm.restore(Buffer.from(stored.snapshot, 'base64'));
+      for (const { fsm, rejected } of [replayed, restored])
+        expect([fsm.stateHash(), formatOf(fsm.encode('fill', null)), rejected()]).toEqual([
+          stored.stateHash,
+          format,
+          REFUSED,
+        ]);
+    },
+  );
 
   it('keeps its rules after a failed restore', async () => {
     const current = machine();

@@ -56,11 +56,8 @@ describe.each([
     });
   });
 
-  it('cannot read after an event, a cascade, or a write further up a chain', async () => {
+  it('cannot read after a cascade, or a write further up a chain', async () => {
     const run = setUp();
-    await expect(
-      run((tx) => [tx.emit('Viewed', {}), paid.read(tx), tx.emit('Paid', {}), paid.read(tx)]),
-    ).rejects.toThrow(/emitted Paid.*before the first write, use a decider, or call readStale/);
     await expect(run((tx) => [tx.customers.delete('ada'), tx.counts.size])).rejects.toThrow(refusal('counts'));
     await expect(run((tx) => [tx.orders.delete(1), tx.sizes.size])).rejects.toThrow(refusal('sizes'));
     expect(await run((tx) => [paid.read(tx), tx.orders.size])).toEqual([0, 1]);

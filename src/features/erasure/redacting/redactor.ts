@@ -278,7 +278,8 @@ export class Redactor {
     const replace = <A>(value: A): A => places.replace(value, places.reaches(place, link), fixed);
     this.findings.changedBySearch.add(name);
     if (replace(key) !== key) {
-      this.findings.removedBySearch.add(name);
+      const { removedBySearch } = this.findings;
+      removedBySearch.set(name, Math.min(offset, removedBySearch.get(name) ?? offset));
       return undefined;
     }
     return changeInline(row, { object: replace, nested: replace });

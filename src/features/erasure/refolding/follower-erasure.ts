@@ -1,3 +1,5 @@
+import { lossSequences } from '../../../log/system-catalog/incomplete-ranges.js';
+import { searchedLoss } from './searched-loss.js';
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import { kindOf, type AnyBatch, type AnyChange } from '../../../log/batch.js';
 import { correctionSequences } from '../../../log/system-catalog/erasures.js';
@@ -23,7 +25,7 @@ import { sourceBatches, upstreamIn } from '../../../projections/chains/source-ba
 
 /** Extra work that a projection does with its next batch, to apply an erasure. */
 export interface Correction extends Revision {
-  /** The sequences of that batch. Known once `before` was called. */
+  /** The sequences of that batch. Known once `after` was called. */
   readonly sequences?: () => AnyBatch['sequences'];
 }
 
@@ -129,7 +131,11 @@ export class FollowerErasures {
       return refold instanceof MemoirError ? refold : { redactors, correction: replacement(refold, redactors, parts) };
     }
     for (const { searched } of redactors) for (const table of definition.tables.keys()) searched.set(table, Infinity);
-    return { redactors, correction: search(redactors, definition) };
+    // Finds the rows that only earlier states have.
+    const erasure = erasureOf(redactors);
+    const history = new History(parts, batchesInMemory(parts));
+    await history.forEachBatch((batch) => void erasure.batch(batch)).finally(() => history.close());
+    return { redactors, correction: search(redactors, definition, parts) };
   }
 
   /** Folds again what the projection has folded. Returns an error if that is impossible. */
@@ -234,7 +240,8 @@ function replacement(refold: Refold, redactors: readonly Redactor[], { log }: Er
 }
 
 /** Folds the erasure as a change of the sources, together with the batch, and then applies `eraseIn` to the tables. */
-function search(redactors: readonly Redactor[], { sources, tables }: ProjectionDefinition): Correction {
+function search(redactors: readonly Redactor[], definition: ProjectionDefinition, parts: ErasureParts): Correction {
+  const { sources, tables } = definition;
   const redactRow = rowRedactor(redactors);
   return {
     before({ engine, offset }, batch) {
@@ -253,6 +260,11 @@ function search(redactors: readonly Redactor[], { sources, tables }: ProjectionD
     after(tx) {
       for (const redactor of redactors) for (const table of tables.keys()) eraseCopies(tx, table, redactor);
       return changesOf(tx, redactors);
+    },
+    sequences() {
+      const offset = parts.log.head + 1;
+      const incomplete = redactors.flatMap((one) => searchedLoss(definition, one, offset, false));
+      return lossSequences({ incomplete, removals: [] }, parts.metadata.sequences, offset);
     },
   };
 }

@@ -1,3 +1,5 @@
+import { searchedLoss } from './searched-loss.js';
+import { lossSequences } from '../../../log/system-catalog/incomplete-ranges.js';
 import type { AnyBatch } from '../../../log/batch.js';
 import { MemoirError } from '../../../platform/errors.js';
 import { obstaclesOf } from '../../../projections/building/obstacles.js';
@@ -159,7 +161,10 @@ export class ProjectionCorrections {
         tx.setSequence(...backfillEntry(name, 'searched'));
     }
     for (const { name } of this.#refolded) clearKeptRows(tx, name);
-    for (const [name, last] of Object.entries(this.#refold?.sequences(tx.offset) ?? {})) tx.recordSequence(name, last);
+    const incomplete = this.searched.flatMap((one) => searchedLoss(one, redactor, tx.offset, this.#hasWholeLog));
+    const ofSearch = lossSequences({ incomplete, removals: [] }, tx.storedSequences, tx.offset);
+    for (const entry of Object.entries({ ...this.#refold?.sequences(tx.offset), ...ofSearch }))
+      tx.recordSequence(...entry);
   }
 
   /** The names of the projections that `error` prevents from being refolded. */

@@ -2,7 +2,7 @@
 // cluster has recorded.
 
 import {
-  CURRENT_RULES,
+  RULES_OF_VERSION_1,
   detached,
   MemoirError,
   type ByteCodec,
@@ -89,7 +89,7 @@ export class OldMachine implements NodeEntries, Disposable {
     const { number, digests } = recorded;
     const options = machineOptions(definitions, digests, lineage);
     const unrecorded = { ...options.previous, development: false };
-    const rules = hasOldRules(digests) ? oldRules(digests, unrecorded) : CURRENT_RULES;
+    const rules = hasOldRules(digests) ? oldRules(digests, unrecorded) : RULES_OF_VERSION_1;
     const { storeOptions, complete, setTime } = planMachine(options, {
       release: number > 0 ? { number, rules } : undefined,
     });

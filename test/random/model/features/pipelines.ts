@@ -14,6 +14,7 @@ import {
 } from '../../../../src/entries/folds.js';
 import {
   readSnapshot,
+  readStale,
   table,
   type MemoirError,
   type ProjectedStore,
@@ -24,10 +25,12 @@ import { feature } from '../harness/feature.js';
 import { expectMatch, expectTrue } from '../harness/match.js';
 import { attemptAsync } from '../harness/outcome.js';
 import { step } from '../harness/part.js';
-import type { Db, Event, Tables } from '../harness/store-types.js';
+import type { Db, Event, Tables, Tx } from '../harness/store-types.js';
 import { eventTypes } from './events.js';
 import { checkFold } from './folds.js';
+import { KEYS } from './rows.js';
 
+const ENOUGH = new Error('the body has read enough');
 const Count = t.strict({ city: t.string, n: t.number });
 const cities = table(Count, { primaryKey: 'city' });
 
@@ -154,6 +157,26 @@ export const pipelines = feature({
         if (!isInexact) world.unlessStale(offset, () => checkAmounts(db, world.model.events(offset)));
       },
       steps: {
+        'read the events of a body in the pipeline': step({
+          async run() {
+            const data = { no: 2, person: KEYS.people[0]!, text: '', amount: 3 };
+            const amountIn = (tx: Tx) => tx['amounts']!.get('0')?.['n'] ?? 0;
+            const body = (tx: Tx): never => {
+              const before = amountIn(tx) as number;
+              for (const added of [3, 6]) {
+                tx.emit('Noted', data, {});
+                expectMatch(
+                  'a pipeline in a body',
+                  [amountIn(tx), readStale(tx, () => amountIn(tx))],
+                  [before + added, before],
+                );
+              }
+              throw ENOUGH;
+            };
+            const error = await Promise.try(() => world.writer.transact(body)).catch((thrown: unknown) => thrown);
+            if (error !== ENOUGH && (error as MemoirError).code !== 'ProjectionStale') throw error;
+          },
+        }),
         'start or resume a pipeline': step({
           weight: 1.5,
           draw: (random) => random.pick(NAMES),

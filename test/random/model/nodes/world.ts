@@ -204,7 +204,7 @@ export class World implements Disposable {
     node: AppNode,
     input: Parameters<typeof add>[2],
     options: RequestOptions,
-  ): Promise<Answer & Partial<Call>> {
+  ): Promise<Answer & Partial<Pick<Call, 'node'>>> {
     const way = this.random.pick(['transact', 'run', 'run', 'repeat', 'repeat']);
     if (way === 'run') return await node.run('add', input, options);
     if (way === 'transact') {

@@ -272,7 +272,7 @@ describe('the body of transactAsync', () => {
       const before = derived.get('all')?.n;
       tx.users.insert(user('a'));
       await Promise.resolve();
-      expect(() => derived.get('all')).toThrow('Folds run after the body');
+      expect(() => derived.get('all')).toThrow('which counts does not include yet');
       return [before, readStale(tx, () => derived.get('all')?.n)];
     });
     expect(result).toEqual([undefined, undefined]);

@@ -275,7 +275,7 @@ describe('a failure of a handler', () => {
 
   it.each([
     ['is remembered for an entry of 0.12', (data: Uint8Array) => data, 1],
-    ['is not remembered for a current entry', markCommand, 0],
+    ['is not remembered for a current entry', (data: Uint8Array) => markCommand(data, 2), 0],
   ])('%s', (_name, mark, size) => {
     const fsm = createFsm(definitions);
     const call = callCoder().encode({ user: { id: 'u' }, retentionMs: 1000, id: 'a', digest: 1 });

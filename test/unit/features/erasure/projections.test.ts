@@ -1,5 +1,15 @@
 import * as t from 'io-ts';
-import { createStore, event, MemoirError, openReplica, projection, readSnapshot, table, valueProjection } from 'memoir';
+import {
+  createStore,
+  readAt,
+  event,
+  MemoirError,
+  openReplica,
+  projection,
+  readSnapshot,
+  table,
+  valueProjection,
+} from 'memoir';
 import { count, groupBy } from 'memoir/folds';
 import { filter, firstValueFrom } from 'rxjs';
 import { describe, expect, it } from 'vitest';
@@ -93,10 +103,23 @@ describe('the projections of a store', () => {
     expect([...store.now().visits.scan()]).toEqual([{ city: 'New York', n: 1 }]);
   });
 
-  it('keep their past states readable after `eraseIn`, since they cannot be rebuilt', async () => {
+  it('throw in the background for the past states from which `eraseIn` has removed a row', async () => {
+    const store = createStore({ tables, events, keep: { batches: 1 } });
+    await using background = await store.project(visits, { keep: 'all', hold: true });
+    fill(store as never);
+    await background.waitFor(store.head);
+    store.transact((tx) => tx.people.delete('p3'));
+    await eraseAsAdvised(store, p1, YORK);
+    await background.waitFor(store.head);
+    await expect(readAt(background, 4, (db) => db.visits.size)).rejects.toMatchObject({ code: 'ProjectionStale' });
+    expect([...background.now().visits.scan()]).toEqual([{ city: 'New York', n: 1 }]);
+  });
+
+  it('throw for the past states from which `eraseIn` has removed a row, if they cannot be rebuilt', async () => {
     const store = fill(create(1));
     await eraseAsAdvised(store, p1, YORK);
-    expect([...store.asOf(4).visits.scan()]).toEqual([{ city: 'New York', n: 1 }]);
+    expect(() => store.asOf(4).visits.size).toThrow(expect.objectContaining({ code: 'ProjectionStale', offset: 4 }));
+    expect([...store.now().visits.scan()]).toEqual([{ city: 'New York', n: 1 }]);
     await expect(store.rebuild(visits)).rejects.toMatchObject({ code: 'OffsetCompacted' });
   });
 

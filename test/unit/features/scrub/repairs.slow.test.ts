@@ -17,6 +17,7 @@ import {
 import { FOR_TOOL } from '../../../../src/entries/internal.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
+import { ChangedFolds } from '../../../../src/features/scrub/changed-folds.js';
 import { CodeRecord } from '../../../../src/features/scrub/code-record.js';
 import { Scrub } from '../../../../src/features/scrub/scrub.js';
 import { platform } from '../../../../src/platform/platform.js';
@@ -230,7 +231,7 @@ describe('a read-only store', () => {
     await store.waitFor(equal + 1);
     const expected = 100 * (equal + 1);
     expect([total(), copiesIn(store).at(-1)]).toEqual([expected, expected]);
-    expect(reasons).toEqual(['ProjectionRepaired', 'ProjectionRepaired']);
+    expect(reasons).toEqual(['ProjectionRepaired']);
   });
 
   it('does not show rows that only the fold of the writer writes', async () => {
@@ -334,9 +335,11 @@ describe('in a cluster', () => {
     return { nodes, errors, resume: () => resumed.resolve() };
   }
 
+  /** The inputs of such a log also count as too old to be compared. */
   function asLongLog(): void {
     const isShort = vi.spyOn(CodeRecord.prototype, 'isLogShort', 'get').mockReturnValue(false);
-    onTestFinished(() => isShort.mockRestore());
+    const inNewest = vi.spyOn(ChangedFolds.prototype, 'inNewestInputs').mockResolvedValue([]);
+    onTestFinished(() => [isShort, inNewest].forEach((spy) => spy.mockRestore()));
   }
 
   it.each([false, true])('commands and waitForRelease wait for the repair (the leader stops: %s)', async (stops) => {

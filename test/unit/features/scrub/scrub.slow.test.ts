@@ -7,6 +7,7 @@ import { fileLog } from '../../../../src/entries/log-file.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
 import { metrics } from '../../../../src/entries/metrics.js';
 import { fileLogs, openStores } from '../../../../src/entries/stores.js';
+import { ChangedFolds } from '../../../../src/features/scrub/changed-folds.js';
 import { CodeRecord } from '../../../../src/features/scrub/code-record.js';
 import { platform } from '../../../../src/platform/platform.js';
 import { heap } from '../../../../src/platform/runtime/heap.js';
@@ -43,11 +44,12 @@ async function open(one = revenue(), options: object = {}) {
   return store;
 }
 
-/** Writes a log that counts as too long for an opening to wait. */
+/** Writes a log that counts as too long for an opening to wait, and whose inputs count as too old to be compared. */
 async function fillLong(batches: number, perBatch: number, options: object = {}): Promise<void> {
   await fill(batches, perBatch, options);
   const isShort = vi.spyOn(CodeRecord.prototype, 'isLogShort', 'get').mockReturnValue(false);
-  onTestFinished(() => isShort.mockRestore());
+  const inNewest = vi.spyOn(ChangedFolds.prototype, 'inNewestInputs').mockResolvedValue([]);
+  onTestFinished(() => [isShort, inNewest].forEach((spy) => spy.mockRestore()));
 }
 
 async function fill(batches: number, perBatch: number, options: object = {}): Promise<void> {
@@ -226,7 +228,8 @@ describe('the scrub runs again', () => {
     const writer = await open(revenue(), { log: log() });
     const next = await open(revenue(gross), { log: log() });
     await insertOrders(writer, 3);
-    expect([stateOf(next), warnings]).toEqual(['verified', []]);
+    await expect.poll(() => [stateOf(next), warnings]).toEqual(['different', ['FoldChanged']]);
+    warnings = [];
     await writer.close();
     await expect.poll(() => Reflect.get(next, 'role'), { timeout: 10_000 }).toBe('writer');
     expect([next.read(revenue().read), warnings]).toEqual([360, ['ProjectionRepaired']]);

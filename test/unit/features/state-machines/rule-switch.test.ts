@@ -5,7 +5,7 @@ import { avro } from '../../../../src/entries/avro.js';
 import { commandOn } from '../../../../src/entries/commands.js';
 import { createFsm } from '../../../../src/entries/fsm.js';
 import { table } from '../../../../src/entries/index.js';
-import { isMarked } from '../../../../src/fsm/command-encoding.js';
+import { markOf } from '../../../../src/fsm/command-encoding.js';
 
 const tables = { rows: table(z.object({ id: z.string() }), { primaryKey: 'id' }) };
 const commands = { put: commandOn(tables)(z.string(), (tx, id) => void tx.rows.put({ id })) };
@@ -21,5 +21,5 @@ it('reads the rules of a snapshot in JSON on a machine with another codec', asyn
   using machine = createFsm({ tables, commands, codec: avro });
   await machine.restore(source.snapshot().persist());
   expect(machine.store.now().rows.has('a')).toBe(true);
-  expect(isMarked(machine.encode('put', 'b'))).toBe(true);
+  expect(markOf(machine.encode('put', 'b'))).toBe(2);
 });

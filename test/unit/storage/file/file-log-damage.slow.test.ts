@@ -266,7 +266,7 @@ describe('verify and repair', () => {
   });
 
   it('accept a snapshot of a newer format or unknown codec if its checksum matches', async () => {
-    for (const notes of [{ 'memoir.format': '9' }, { 'memoir.codec': 'of others' }]) {
+    for (const notes of [{ 'memoir.format': '99' }, { 'memoir.codec': 'of others' }]) {
       const { disk, host } = await written(true);
       const path = 'log/snapshot-0000000000000007.avro';
       disk.replaceFile(path, snapshotBytes(7, '', notes));

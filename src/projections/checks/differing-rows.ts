@@ -1,0 +1,114 @@
+// What a store does when its folds give other rows than the log has recorded. The tables of the projection, and those
+// of the projections that depend on it, cannot be read until it is rebuilt, or the scrub finds its rows equal.
+// Transactions go on folding, so the first one with input records that several folds have written the rows.
+// See docs/design/projections.md#changed-folds.
+
+import { Projector } from '../projector.js';
+import type { StoreParts } from '../../core/store-parts.js';
+import { MemoirError } from '../../platform/errors.js';
+import { OpenTransaction } from '../../txn/transaction.js';
+import { KEEP_ROWS } from './fold-changed.js';
+import { RefusedReads } from './refused-reads.js';
+import { rebuiltBy, withReaders } from '../building/projection-versions.js';
+import { backfillsIn, ORIGINS, originSequence } from '../../log/system-catalog/projection-dependencies.js';
+import type { ProjectionDefinition } from '../definition/projection.js';
+
+type Parts = Pick<StoreParts, 'log' | 'transactions' | 'metadata'> & {
+  readonly settings: { readonly machine?: unknown; readonly isReadOnly: boolean; readonly isForTool: boolean };
+};
+
+export class DifferingRows {
+  readonly #parts: Parts;
+  readonly #refused: RefusedReads;
+  readonly #projector: Projector | undefined;
+  /** By projection: the newest batch that is known to differ. */
+  readonly #found = new Map<string, number>();
+  /** The projections whose earlier batches differ although their rows are right, until a batch has recorded that. */
+  readonly #acquitted = new Set<string>();
+
+  constructor(parts: Parts, refused: RefusedReads, projector: Projector | undefined) {
+    this.#parts = parts;
+    this.#refused = refused;
+    this.#projector = projector;
+    if (projector === undefined || parts.settings.machine !== undefined) return;
+    const sequences = new Map(projector.definitions.map(({ name }) => [name, originSequence(name)]));
+    parts.transactions.hooks.add('stamp', (tx) => {
+      for (const { definition } of projector.recordsAt(Infinity))
+        this.#record(tx, definition, sequences.get(definition.name)!);
+    });
+  }
+
+  has(projection: string): boolean {
+    return this.#found.has(projection);
+  }
+
+  add(projection: string, offset: number): void {
+    const earlier = this.#found.get(projection);
+    this.#found.set(projection, Math.max(offset, earlier ?? 0));
+    if (earlier === undefined) this.#updateReads();
+  }
+
+  /** Call if the rows after a batch equal a new fold. A difference in a later batch stays. */
+  acquit(projection: string, offset: number): void {
+    if ((this.#found.get(projection) ?? Infinity) > offset) return;
+    this.#found.delete(projection);
+    this.#acquitted.add(projection);
+    this.#updateReads();
+  }
+
+  /** Forgets all findings, for example because another state has replaced the store's. */
+  clear(): void {
+    this.#acquitted.clear();
+    if (this.#found.size === 0) return;
+    this.#found.clear();
+    this.#updateReads();
+  }
+
+  #updateReads(): void {
+    // These stores write no mix of two folds, and may run with other settings than the program.
+    const { isReadOnly, isForTool, machine } = this.#parts.settings;
+    if (!isReadOnly && !isForTool && machine === undefined) this.#refused.update(this.#check);
+  }
+
+  readonly #check = (table: string): void => {
+    const all = this.#projector!.definitionsAt(this.#parts.log.head);
+    for (const [changed, offset] of this.#found) {
+      const owner = withReaders(all, ({ name }) => name === changed).find(({ tables }) => tables.has(table));
+      if (owner === undefined) continue;
+      const message =
+        `table ${table} may have wrong rows, because the log has other rows for the projection ${changed} than the ` +
+        `folds of this process give, as batch ${offset} has shown. They can be read when they are rebuilt; ` +
+        `\`stats().scrub\` says what prevents that. Otherwise, undo the change of the folds. ${KEEP_ROWS}`;
+      throw new MemoirError('ProjectionStale', message, {
+        reason: 'FoldChanged',
+        table,
+        projection: owner.name,
+        offset,
+      });
+    }
+  };
+
+  #record(tx: OpenTransaction, definition: ProjectionDefinition, sequence: string): void {
+    const { name, keepRows } = definition;
+    const stored = tx.storedSequences.get(sequence) ?? ORIGINS.oneFold;
+    if (keepRows) return tx.setSequence(sequence, ORIGINS.keptOnPurpose);
+    if (stored === ORIGINS.oneFold && this.#found.size + this.#acquitted.size === 0) return;
+    const isAcquitted = this.#acquitted.delete(name);
+    if (isRebuildOf(tx, name)) {
+      if (stored !== ORIGINS.oneFold) tx.recordSequence(sequence, ORIGINS.oneFold);
+    } else if (this.#found.has(name)) {
+      if (hasWrittenInput(tx, definition)) tx.setSequence(sequence, ORIGINS.severalFolds);
+    } else if (isAcquitted || stored === ORIGINS.keptOnPurpose) tx.recordSequence(sequence, ORIGINS.oneFold);
+  }
+}
+
+function isRebuildOf({ meta, changedSequences }: OpenTransaction, projection: string): boolean {
+  if (changedSequences === undefined) return false;
+  const sequences = Object.fromEntries(changedSequences);
+  const rebuilt = rebuiltBy({ meta, sequences });
+  return rebuilt === projection || (rebuilt !== undefined && backfillsIn(sequences).includes(projection));
+}
+
+function hasWrittenInput(tx: OpenTransaction, { changes, events }: ProjectionDefinition): boolean {
+  return changes.keys().some((table) => tx.hasWritten(table)) || events.keys().some((type) => tx.hasEmitted(type));
+}
