@@ -2,12 +2,12 @@
 // has emitted since the previous one. These writes are undone after the body, and the batch is folded as usual, so it
 // is the same whether or not the body has read. See docs/design/transactions.md#rules-for-writes.
 
-import type { AnyChange, AnyEvent } from '../log/batch.js';
-import { OpenTransaction } from '../txn/transaction.js';
-import { Projector } from './projector.js';
 import type { OutcomeRules } from '../core/outcome-rules.js';
+import type { AnyChange, AnyEvent } from '../log/batch.js';
 import type { EarlyFolds, FoldingBody } from '../txn/transaction-hooks.js';
+import type { OpenTransaction } from '../txn/transaction.js';
 import type { PipelineRun } from './definition/pipeline-contract.js';
+import type { Projector } from './projector.js';
 import { foldInMode, type Folds, type Runnable } from './run-folds.js';
 
 type Body = FoldingBody<OpenTransaction>;

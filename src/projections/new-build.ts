@@ -1,5 +1,3 @@
-import { MemoirError } from '../platform/errors.js';
-import { heap, mebibytes } from '../platform/runtime/heap.js';
 import type { StoreWriter } from '../core/store-writer.js';
 import { copyRows } from '../engine/tables/copy-rows.js';
 import type { EngineDefinitions } from '../engine/tables/engine-definitions.js';
@@ -7,8 +5,10 @@ import { Engine } from '../engine/tables/engine.js';
 import type { PinnedState } from '../engine/views/view.js';
 import { storedVersion } from '../log/system-catalog/projection-versions.js';
 import { runSteps } from '../platform/async/steps.js';
-import { TimeSlice } from '../platform/scheduling/time-slices.js';
+import { MemoirError } from '../platform/errors.js';
 import { platform } from '../platform/platform.js';
+import { heap, mebibytes } from '../platform/runtime/heap.js';
+import { TimeSlice } from '../platform/scheduling/time-slices.js';
 import { OnlineBuild, type OnlineBuildOptions } from './building/online-build.js';
 import {
   StandaloneProjection,

@@ -6,10 +6,10 @@ import type { Sequences } from '../log/system-catalog/sequences.js';
 import type { MemoirError } from '../platform/errors.js';
 import type { TransactionHooks } from '../txn/transaction-hooks.js';
 import type { OpenTransaction } from '../txn/transaction.js';
-import type { ProjectionPast } from './past/projection-past.js';
-import { refusalOf } from './past/refusals.js';
 import { rebuiltBy, withReaders } from './building/projection-versions.js';
 import type { ProjectionDefinition } from './definition/projection.js';
+import type { ProjectionPast } from './past/projection-past.js';
+import { refusalOf } from './past/refusals.js';
 import type { Projector } from './projector.js';
 
 export interface ProjectionGuardParts {

@@ -1,8 +1,8 @@
-import { UntypedTableReader } from '../engine/views/table-reader.js';
+import type { Read } from '../engine/views/read-set.js';
+import type { UntypedTableReader } from '../engine/views/table-reader.js';
 import type { AnyChange, AnyEvent } from '../log/batch.js';
 import { assert } from '../platform/assert.js';
 import type { MemoirError } from '../platform/errors.js';
-import type { Read } from '../engine/views/read-set.js';
 import type { RowHooks } from './writes/write-context.js';
 
 /** Writes further rows. Returns the given changes, followed by its own. */

@@ -1,12 +1,14 @@
-import { isReserved, RESERVED_PREFIX } from '../log/system-catalog/sequences.js';
-import { checkOptions, MemoirError, showOutline } from '../platform/errors.js';
-import type { Warn } from '../platform/warnings.js';
-import { stackFull } from '../platform/runtime/stack-guard.js';
+import { isLongName, nameTooLong } from '../codecs/values/input-limits.js';
+import type { Engine } from '../engine/tables/engine.js';
+import { protectTable } from '../engine/views/protected-table.js';
+import { INSPECT } from '../engine/views/summary.js';
+import { tablesSummary, UntypedTableReader } from '../engine/views/table-reader.js';
 import type { AnyEvent, Meta } from '../log/batch.js';
 import type { StreamScan } from '../log/history/archive.js';
-import { INSPECT } from '../engine/views/summary.js';
-import type { Engine } from '../engine/tables/engine.js';
-import { tablesSummary, UntypedTableReader } from '../engine/views/table-reader.js';
+import { isReserved, RESERVED_PREFIX } from '../log/system-catalog/sequences.js';
+import { checkOptions, MemoirError, showOutline } from '../platform/errors.js';
+import { stackFull } from '../platform/runtime/stack-guard.js';
+import type { Warn } from '../platform/warnings.js';
 import type { LazyWrites } from './lazy-writes.js';
 import { CheckedReader } from './reads/checked-reader.js';
 import { STALE_READS, type StaleReads } from './reads/read-stale.js';
@@ -14,8 +16,6 @@ import { seededRandom } from './seeded-random.js';
 import type { BatchEvents, EarlyFolds, FoldingBody, TransactionHooks } from './transaction-hooks.js';
 import { UntypedTableWriter } from './writes/table-writer.js';
 import type { ConstraintChecks, Limits, RowHooks, WriteContext, WriteSettings } from './writes/write-context.js';
-import { isLongName, nameTooLong } from '../codecs/values/input-limits.js';
-import { protectTable } from '../engine/views/protected-table.js';
 
 type BodyHook = 'rows' | 'checkTable' | 'checkBodyRead' | 'checkDerivedRead' | 'openEarlyFolds' | 'openEvents';
 

@@ -1,8 +1,8 @@
 import { releaseTooOld } from '../../platform/errors.js';
 import type { StoreSchema } from '../schema/store-schema.js';
 import { addRelease, addUpgradingRelease, inferHistory, type RecordedRelease } from './add-release.js';
-import { rootIdentityOf } from './resolved-definition.js';
 import type { Definitions } from './release-recorder.js';
+import { rootIdentityOf } from './resolved-definition.js';
 import { isWrittenBy, logHistoryApplies } from './restored-history.js';
 import {
   allIdentities,

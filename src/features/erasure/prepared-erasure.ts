@@ -1,27 +1,27 @@
-import { equalPlain } from '../../codecs/values/equality.js';
-import { lockDates } from '../../codecs/values/read-only-dates.js';
-import { freezePlain } from '../../codecs/values/plain-data.js';
 import { SYSTEM_TABLES, systemTableOf } from '../../codecs/schema/table-roles.js';
+import { equalPlain } from '../../codecs/values/equality.js';
+import { freezePlain } from '../../codecs/values/plain-data.js';
+import { lockDates } from '../../codecs/values/read-only-dates.js';
 import { createBatch, type AnyBatch, type AnyChange, type Meta } from '../../log/batch.js';
 import type { Erases } from '../../log/erasure/erasure-batch.js';
 import { recordErasureOffset } from '../../log/system-catalog/erasures.js';
-import { deferredError } from '../references/check-references.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import { changeOf } from '../../txn/writes/row-change.js';
-import { byteSearch, EVERYTHING, rowSearch } from './texts/byte-search.js';
-import { checkReplacements } from './texts/check-replacements.js';
-import { eraseCopies, eraseUnknownValues } from './redacting/erase-copies.js';
+import { deferredError } from '../references/check-references.js';
 import type { ErasureParts } from './erasure-parts.js';
 import type { ErasurePlace } from './erasure-types.js';
 import { CascadedTexts } from './places/cascaded-texts.js';
 import { PlaceEraser } from './places/place-eraser.js';
 import { inProjection } from './places/place-names.js';
 import { TablePlaces } from './places/table-places.js';
+import { eraseCopies, eraseUnknownValues } from './redacting/erase-copies.js';
+import { Redactor } from './redacting/redactor.js';
+import { UndefinedTables } from './redacting/undefined-tables.js';
 import { runningFollowers } from './refolding/followers.js';
+import { tablesOf, type ProjectionCorrections } from './refolding/projection-corrections.js';
+import { forEachInSlices, type History } from './storage/history.js';
 import { allRules } from './targets/declared-fields.js';
 import { rowId, type ErasurePlan, type RowPatch } from './targets/erasure-plan.js';
-import { forEachInSlices, type History } from './storage/history.js';
-import { OldTexts } from './texts/old-texts.js';
 import {
   planErasure,
   statementChanges,
@@ -29,11 +29,11 @@ import {
   type ErasureRequest,
   type PlanInput,
 } from './targets/plan-erasure.js';
-import { tablesOf, type ProjectionCorrections } from './refolding/projection-corrections.js';
 import { Referrers } from './targets/referrers.js';
 import { correctingChanges, RowPatches } from './targets/row-patches.js';
-import { Redactor } from './redacting/redactor.js';
-import { UndefinedTables } from './redacting/undefined-tables.js';
+import { byteSearch, EVERYTHING, rowSearch } from './texts/byte-search.js';
+import { checkReplacements } from './texts/check-replacements.js';
+import { OldTexts } from './texts/old-texts.js';
 
 export interface ErasureAttempt {
   readonly parts: ErasureParts;

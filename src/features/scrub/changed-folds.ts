@@ -1,21 +1,21 @@
-import { retiredFieldsReason } from '../../projections/building/retired-events.js';
 import type { AnyBatch } from '../../log/batch.js';
-import type { ProjectionDefinition } from '../../projections/definition/projection.js';
-import type { ProjectionParts } from '../../projections/projections-feature.js';
-import { rebuiltBy } from '../../projections/building/projection-versions.js';
-import { compareNewestInputs, compareRetainedInputs } from './logged-folds.js';
-import { BatchCheck } from '../../projections/checks/batch-check.js';
-import type { ScrubbedLog } from './scrubbed-state.js';
-import { keptProjections } from '../../projections/checks/kept-projections.js';
-import type { Pacer } from '../../platform/scheduling/pacer.js';
 import { erasesOf } from '../../log/erasure/erasure-batch.js';
-import { platform } from '../../platform/platform.js';
-import { buildAborted } from '../../projections/building/online-build.js';
-import { DependencyRecord } from '../../projections/building/dependency-record.js';
-import { runSteps, type Steps } from '../../platform/async/steps.js';
-import { TimeSlice } from '../../platform/scheduling/time-slices.js';
 import { ORIGINS, originSequence } from '../../log/system-catalog/projection-dependencies.js';
 import { projectionStatus } from '../../log/system-catalog/projection-versions.js';
+import { runSteps, type Steps } from '../../platform/async/steps.js';
+import { platform } from '../../platform/platform.js';
+import type { Pacer } from '../../platform/scheduling/pacer.js';
+import { TimeSlice } from '../../platform/scheduling/time-slices.js';
+import { DependencyRecord } from '../../projections/building/dependency-record.js';
+import { buildAborted } from '../../projections/building/online-build.js';
+import { rebuiltBy } from '../../projections/building/projection-versions.js';
+import { retiredFieldsReason } from '../../projections/building/retired-events.js';
+import { BatchCheck } from '../../projections/checks/batch-check.js';
+import { keptProjections } from '../../projections/checks/kept-projections.js';
+import type { ProjectionDefinition } from '../../projections/definition/projection.js';
+import type { ProjectionParts } from '../../projections/projections-feature.js';
+import { compareNewestInputs, compareRetainedInputs } from './logged-folds.js';
+import type { ScrubbedLog } from './scrubbed-state.js';
 
 type Definitions = readonly ProjectionDefinition[];
 

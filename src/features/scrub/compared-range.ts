@@ -1,10 +1,10 @@
 import type { AnyBatch } from '../../log/batch.js';
+import { erasesOf } from '../../log/erasure/erasure-batch.js';
 import { recordsProjection } from '../../log/system-catalog/kinds.js';
 import { originSequence } from '../../log/system-catalog/projection-dependencies.js';
-import type { ProjectionParts } from '../../projections/projections-feature.js';
-import { erasesOf } from '../../log/erasure/erasure-batch.js';
-import { inputsIn, type ProjectionDefinition } from '../../projections/definition/projection.js';
 import { rebuiltBy, withReaders } from '../../projections/building/projection-versions.js';
+import { inputsIn, type ProjectionDefinition } from '../../projections/definition/projection.js';
+import type { ProjectionParts } from '../../projections/projections-feature.js';
 
 /**
  * The batches in which the log has the results of today's folds, if those have not changed. For each projection they

@@ -2,22 +2,22 @@
 // is first undone, and then folded again from the rows that it had before it. So this needs neither the first batches
 // nor a long time. See docs/design/projections.md#changed-folds.
 
-import type { AnyBatch, AnyChange } from '../../log/batch.js';
-import type { BatchReader } from '../../log/history/archive.js';
-import type { ProjectionDefinition } from '../../projections/definition/projection.js';
-import type { ProjectionParts } from '../../projections/projections-feature.js';
-import { BatchCheck, inEngineTransaction } from '../../projections/checks/batch-check.js';
-import type { Pacer } from '../../platform/scheduling/pacer.js';
-import { approximateBytes } from '../encoding/stored-batches.js';
-import type { Steps } from '../../platform/async/steps.js';
-import { erasureOffset } from '../../log/system-catalog/erasures.js';
-import { floorOf, readerOf, type ScrubbedLog } from './scrubbed-state.js';
-import { Engine } from '../../engine/tables/engine.js';
-import { ComparedRange } from './compared-range.js';
+import { applyChange, revertBatch } from '../../engine/tables/apply-batch.js';
 import { copyRowsInSteps } from '../../engine/tables/copy-rows.js';
 import { invertChange } from '../../engine/tables/diff.js';
+import { Engine } from '../../engine/tables/engine.js';
+import type { AnyBatch, AnyChange } from '../../log/batch.js';
+import type { BatchReader } from '../../log/history/archive.js';
+import { erasureOffset } from '../../log/system-catalog/erasures.js';
+import type { Steps } from '../../platform/async/steps.js';
+import type { Pacer } from '../../platform/scheduling/pacer.js';
 import { tablesForRebuild } from '../../projections/building/standalone-projection.js';
-import { applyChange, revertBatch } from '../../engine/tables/apply-batch.js';
+import { BatchCheck, inEngineTransaction } from '../../projections/checks/batch-check.js';
+import type { ProjectionDefinition } from '../../projections/definition/projection.js';
+import type { ProjectionParts } from '../../projections/projections-feature.js';
+import { approximateBytes } from '../encoding/stored-batches.js';
+import { ComparedRange } from './compared-range.js';
+import { floorOf, readerOf, type ScrubbedLog } from './scrubbed-state.js';
 
 type Definitions = readonly ProjectionDefinition[];
 

@@ -2,8 +2,8 @@
 // digests are stored data, so the way they are computed must not change. See docs/internals/format.md.
 
 import type { IndexDefinition } from '../../codecs/definitions/index-definition.js';
-import { definitionOf, type TableDefinition } from '../../codecs/definitions/table.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
+import { definitionOf, type TableDefinition } from '../../codecs/definitions/table.js';
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { definitionDigest, digestOf } from '../../codecs/schema-history/digests.js';
 import { systemTable } from '../../codecs/schema/table-roles.js';
@@ -11,9 +11,9 @@ import { shapeOf } from '../../codecs/shapes/shape-from-codec.js';
 import type { Codec } from '../../codecs/values/codec.js';
 import { RULES_OF_VERSION_1 } from '../../core/outcome-rules.js';
 import type { Digests } from '../../log/system-catalog/active-release.js';
+import type { ProjectionSettings } from '../../projections/projections-feature.js';
 import type { EffectParts } from '../effects/effects-feature.js';
 import type { EventParts } from '../events/events-feature.js';
-import type { ProjectionSettings } from '../../projections/projections-feature.js';
 import type { ReferenceSettings } from '../references/references-feature.js';
 import { RULES_DIGEST } from './recorded-rules.js';
 

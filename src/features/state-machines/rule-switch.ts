@@ -6,13 +6,13 @@
 // that no machine applies what one that knows only those rules cannot.
 
 import { json } from '../../codecs/json/json-codec.js';
-import { lockDates } from '../../codecs/values/read-only-dates.js';
+import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
 import { protect } from '../../codecs/values/protect.js';
+import { lockDates } from '../../codecs/values/read-only-dates.js';
 import { guardRow } from '../../codecs/values/row-guards.js';
 import { CURRENT_RULES, type OutcomeRules } from '../../core/outcome-rules.js';
 import { guardBatch } from '../../log/batches/defensive-copies.js';
 import { recordRulesVersion } from '../../log/system-catalog/rules.js';
-import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';
 import { rulesIn, switchedRules, type UnrecordedRules } from './recorded-rules.js';
 import { summarizeSnapshot } from './snapshot-summary.js';

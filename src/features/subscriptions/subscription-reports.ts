@@ -1,7 +1,7 @@
 import type { StoreParts } from '../../core/store-parts.js';
 import { streamFloor } from '../../log/streams/cursor.js';
-import { MemoirError, show, type ErrorFields, type WarningReason } from '../../platform/errors.js';
 import { messageOf } from '../../platform/error-message.js';
+import { MemoirError, show, type ErrorFields, type WarningReason } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { showDuration } from '../../platform/scheduling/hang-watch.js';
 import type { Content } from './delivery/ack-window.js';

@@ -2,11 +2,11 @@
 // a newer release understands. Such a timer needs no `retryTimer`: it is "left" to a release that has the definition,
 // or that is newer, which retries it automatically.
 
-import { Releases } from '../../codecs/schema-history/releases.js';
-import { MemoirError } from '../../platform/errors.js';
+import type { Releases } from '../../codecs/schema-history/releases.js';
 import { TIMERS_TABLE } from '../../codecs/schema/table-roles.js';
 import type { StoreParts } from '../../core/store-parts.js';
 import type { Listener } from '../../log/memory/feed.js';
+import { MemoirError } from '../../platform/errors.js';
 import type { EventDefinitions } from '../events/emitted-events.js';
 import { LEFT_PREFIX } from '../events/stored-event.js';
 import { ExpiringTable } from '../expiry/expiring-table.js';

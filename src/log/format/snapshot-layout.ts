@@ -1,5 +1,5 @@
-import type { ByteCodec, RowCoder } from '../../codecs/schema/byte-codec.js';
 import { storedRowCoder } from '../../codecs/evolution/unknown-fields.js';
+import type { ByteCodec, RowCoder } from '../../codecs/schema/byte-codec.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import { BatchEncoder, rowSchema, rowType } from './batch-coder.js';
 import { schemaNotes } from './schema-notes.js';

@@ -2,12 +2,12 @@
 // out, so it fails at the first one. The release continues the stored rows if they have its version, and otherwise
 // refuses to read them. See docs/design/projections.md#rollbacks.
 
-import type { AnyBatch } from '../../log/batch.js';
 import { newerFoldedBy } from '../../codecs/schema-history/carried-note.js';
-import { MemoirError } from '../../platform/errors.js';
-import type { DependencySources } from './dependency-record.js';
-import type { ProjectionDefinition } from '../definition/projection.js';
+import type { AnyBatch } from '../../log/batch.js';
 import { omittedFrom } from '../../log/format/event-coder.js';
+import { MemoirError } from '../../platform/errors.js';
+import type { ProjectionDefinition } from '../definition/projection.js';
+import type { DependencySources } from './dependency-record.js';
 
 /** True if a newer release folds event types in this projection that this release lacks. */
 export function lacksFolds(definition: ProjectionDefinition, { releases }: DependencySources): boolean {

@@ -1,14 +1,14 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
-import { type AnyBatch, type AnyChange, tupleOf } from '../../log/batch.js';
-import { rowId } from '../../log/streams/net-changes.js';
-import { Engine } from '../../engine/tables/engine.js';
 import { isPlainObject } from '../../codecs/values/plain-data.js';
-import { isClose } from '../row-differences.js';
+import type { Engine } from '../../engine/tables/engine.js';
+import { type AnyBatch, type AnyChange, tupleOf } from '../../log/batch.js';
 import { omittedFrom } from '../../log/format/event-coder.js';
+import { rowId } from '../../log/streams/net-changes.js';
+import { sharingGuard } from '../../platform/runtime/purity-guard.js';
 import { StandaloneProjection } from '../building/standalone-projection.js';
 import { hasInput, type ProjectionDefinition } from '../definition/projection.js';
 import type { ProjectionParts } from '../projections-feature.js';
-import { sharingGuard } from '../../platform/runtime/purity-guard.js';
+import { isClose } from '../row-differences.js';
 
 /** `failed` does not prove that a fold has changed: the batch may violate an index or a schema that came later. */
 type Verdict = 'equal' | 'different' | 'failed';

@@ -3,19 +3,20 @@
 // Transactions go on folding, so the first one with input records that several folds have written the rows.
 // See docs/design/projections.md#changed-folds.
 
-import { Projector } from '../projector.js';
 import type { StoreParts } from '../../core/store-parts.js';
-import { MemoirError } from '../../platform/errors.js';
-import { OpenTransaction } from '../../txn/transaction.js';
-import { KEEP_ROWS } from './fold-changed.js';
-import { RefusedReads } from './refused-reads.js';
-import { rebuiltBy, withReaders } from '../building/projection-versions.js';
 import { backfillsIn, ORIGINS, originSequence } from '../../log/system-catalog/projection-dependencies.js';
+import { MemoirError } from '../../platform/errors.js';
+import type { OpenTransaction } from '../../txn/transaction.js';
+import { rebuiltBy, withReaders } from '../building/projection-versions.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
+import type { Projector } from '../projector.js';
+import type { RefusedReads } from './refused-reads.js';
 
 type Parts = Pick<StoreParts, 'log' | 'transactions' | 'metadata'> & {
   readonly settings: { readonly machine?: unknown; readonly isReadOnly: boolean; readonly isForTool: boolean };
 };
+
+export const KEEP_ROWS = 'If a change is meant only for new batches, give the projection `keepRows: true`';
 
 export class DifferingRows {
   readonly #parts: Parts;

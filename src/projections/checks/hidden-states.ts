@@ -2,7 +2,6 @@
 // state machine. If wrong rows may have been committed, the pipeline's tables and those of its readers cannot be read.
 // The log records that, and the record holds for the same version and text until a scrub of the whole log finds none.
 
-import { RefusedReads } from './refused-reads.js';
 import type { StoreParts } from '../../core/store-parts.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { hiddenStateSequence } from '../../log/system-catalog/projection-dependencies.js';
@@ -14,6 +13,7 @@ import { codeOf } from '../definition/fold-indexes.js';
 import { DURABLE_ADVICE, type LastingRun, type StateSearch } from '../definition/pipeline-contract.js';
 import { inputsIn, type ProjectionDefinition } from '../definition/projection.js';
 import type { Projector } from '../projector.js';
+import type { RefusedReads } from './refused-reads.js';
 import { failBatch, searchWhileRunning } from './state-search.js';
 
 type Used = 'log' | 'feed' | 'transactions' | 'metadata' | 'engine' | 'committer';

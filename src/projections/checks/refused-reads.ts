@@ -1,6 +1,6 @@
-import { detached } from '../../platform/async/async-context.js';
-import { ProjectionPast } from '../past/projection-past.js';
 import type { StoreParts } from '../../core/store-parts.js';
+import { detached } from '../../platform/async/async-context.js';
+import type { ProjectionPast } from '../past/projection-past.js';
 
 type Parts = Pick<StoreParts, 'feed' | 'views' | 'liveQueries' | 'transactions'> & {
   readonly settings: { readonly machine?: unknown };

@@ -1,7 +1,7 @@
 import type { DomainEvent, Events } from '../../codecs/definitions/event-types.js';
 import type { Derived, Table, Tables } from '../../codecs/definitions/table-types.js';
-import type { Change, Meta } from '../../log/batch.js';
 import type { Readers, Writers } from '../../engine/views/view-types.js';
+import type { Change, Meta } from '../../log/batch.js';
 
 /** The tables `O` marked as belonging to a projection, which makes them read-only in transactions. */
 export type DerivedTables<O extends Tables> = { readonly [N in keyof O]: O[N] & Derived };

@@ -1,13 +1,13 @@
 // `durable.scan` gives the results of RxJS's `scan`. A stored state is a tree with sorted properties, of which none is
 // undefined. So it also records their order, unless the seed implies it, and the objects that it holds twice.
 
-import { type Kept, StateIdentity } from './state-identity.js';
 import { ValueError } from '../../codecs/bytes/value-error.js';
 import { equalPlain } from '../../codecs/values/equality.js';
 import { getOwn, isPlainObject, setOwn } from '../../codecs/values/plain-data.js';
 import { TraversalLimits } from '../../codecs/values/traversal-limits.js';
 import { sortedCopy } from './durable-state.js';
 import type { DurableStep } from './durable-types.js';
+import type { Kept, StateIdentity } from './state-identity.js';
 
 type Names = readonly string[];
 type Fields = Readonly<Record<string, unknown>>;

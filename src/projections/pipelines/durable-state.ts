@@ -1,8 +1,8 @@
 import * as t from 'io-ts';
 
+import { toMemoirError } from '../../codecs/bytes/value-error.js';
 import type { Table } from '../../codecs/definitions/table-types.js';
 import { plainTable } from '../../codecs/definitions/table.js';
-import { toMemoirError } from '../../codecs/bytes/value-error.js';
 import { equalPlain } from '../../codecs/values/equality.js';
 import { isDate } from '../../codecs/values/is-date.js';
 import { cloneData, copyPlain, isPlainObject, setOwn } from '../../codecs/values/plain-data.js';

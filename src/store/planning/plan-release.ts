@@ -1,5 +1,3 @@
-import { lacksFolds } from '../../projections/building/newer-events.js';
-import type { ProjectionDefinition } from '../../projections/definition/projection.js';
 import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
@@ -9,9 +7,7 @@ import { flagOrDefault } from '../../core/store-settings.js';
 import { loadHistory, newestStoredSchema } from '../../features/encoding/log-history.js';
 import { entryDecoder, logReadOptions } from '../../features/encoding/stored-batches.js';
 import { forEachInSlices } from '../../features/erasure/storage/history.js';
-import { rebuiltBy } from '../../projections/building/projection-versions.js';
-import { skippedProjection } from '../../projections/checks/skipped-projections.js';
-import type { Projection } from '../../projections/definition/projection-types.js';
+import { isExpired } from '../../features/merge/expired-changes.js';
 import { codecChanges } from '../../features/schema-changes/codec-changes.js';
 import { constraintChanges } from '../../features/schema-changes/constraint-changes.js';
 import { effectChanges } from '../../features/schema-changes/effect-changes.js';
@@ -26,24 +22,28 @@ import {
 import type { AnyBatch } from '../../log/batch.js';
 import type { FollowedLog, LogPlan } from '../../log/byte-log.js';
 import { skippedBefore, skippedField, type Skipped } from '../../log/history/skipped.js';
+import { NODE_FOLDER, type NodePlan } from '../../log/stored/node-log.js';
 import { backfillsIn } from '../../log/system-catalog/projection-dependencies.js';
 import { messageOf } from '../../platform/error-message.js';
 import { invalidDefinition as invalid, MemoirError, show, showOutline } from '../../platform/errors.js';
 import { isWarning } from '../../platform/warnings.js';
+import { lacksFolds } from '../../projections/building/newer-events.js';
+import { rebuiltBy } from '../../projections/building/projection-versions.js';
+import { skippedProjection } from '../../projections/checks/skipped-projections.js';
+import type { Projection } from '../../projections/definition/projection-types.js';
+import type { ProjectionDefinition } from '../../projections/definition/projection.js';
 import type { FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
+import { skippedNames } from '../full-settings.js';
+import { recoverAndUpgrade } from '../opening/open-exclusive-store.js';
 import { checkPlan, settingsWith } from '../opening/open-log.js';
 import { checkRequiredOptions } from '../opening/required-options.js';
-import { recoverAndUpgrade } from '../opening/open-exclusive-store.js';
+import { checkSkippedBackfills } from '../rebuilds/skip-backfills.js';
 import type { NoTables, OpenOptions, OptionalTables } from '../types/options.js';
 import { comparisonOf } from './check-release.js';
 import { checkedLogOf, checkPlanned, skippedCheck, type ProjectionCheck } from './projection-checks.js';
 import { RehearsalLog } from './rehearsal-log.js';
-import { checkSkippedBackfills } from '../rebuilds/skip-backfills.js';
-import { NODE_FOLDER, type NodePlan } from '../../log/stored/node-log.js';
-import { skippedNames } from '../full-settings.js';
 import { StrandedWork, waitingTimers, workStateOf } from './waiting-work.js';
-import { isExpired } from '../../features/merge/expired-changes.js';
 
 /** The result of `planRelease`: what would happen if a new release of your application opened the log. */
 export interface ReleasePlan {

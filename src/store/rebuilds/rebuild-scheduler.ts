@@ -1,16 +1,16 @@
-import { lacksFolds } from '../../projections/building/newer-events.js';
-import { storedVersion } from '../../log/system-catalog/projection-versions.js';
-import { hasLostFields } from '../../projections/building/copied-rows.js';
-import { rebuiltBy, withReaders } from '../../projections/building/projection-versions.js';
-import type { ProjectionDefinition } from '../../projections/definition/projection.js';
-import { obstaclesOf } from '../../projections/building/obstacles.js';
-import { hasWholeLog } from '../../projections/new-build.js';
-import { ProjectionRebuilder, type RebuildWriter } from '../../projections/projection-rebuilder.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { Listener } from '../../log/memory/feed.js';
+import { storedVersion } from '../../log/system-catalog/projection-versions.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { backoffMs } from '../../platform/scheduling/backoff.js';
+import { hasLostFields } from '../../projections/building/copied-rows.js';
+import { lacksFolds } from '../../projections/building/newer-events.js';
+import { obstaclesOf } from '../../projections/building/obstacles.js';
+import { rebuiltBy, withReaders } from '../../projections/building/projection-versions.js';
+import type { ProjectionDefinition } from '../../projections/definition/projection.js';
+import { hasWholeLog } from '../../projections/new-build.js';
+import { ProjectionRebuilder, type RebuildWriter } from '../../projections/projection-rebuilder.js';
 import type { FullParts } from '../full-parts.js';
 import type { ProjectionOwners } from './projection-owners.js';
 

@@ -1,4 +1,5 @@
 import { loadHistory } from '../../features/encoding/log-history.js';
+import type { RecoveredState } from '../../features/snapshots/recovered-state.js';
 import { pendingUpgrades } from '../../features/upgrades/pending-upgrades.js';
 import type { StandbyLog } from '../../log/byte-log.js';
 import { settlesWithin } from '../../platform/async/settles-within.js';
@@ -10,7 +11,6 @@ import { checkData, checkDefinitions } from '../opening/phases.js';
 import { checkRebuilds } from '../rebuilds/rebuild-or-defer.js';
 import { defaultWindow } from '../recovery/history-window.js';
 import { recoverStore, type RecoveredStore } from '../recovery/recover-store.js';
-import type { RecoveredState } from '../../features/snapshots/recovered-state.js';
 
 /** How often a standby that compares projections checks that it is still wanted, in ms. */
 const CHECK_MS = 100;

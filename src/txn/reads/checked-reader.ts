@@ -1,9 +1,9 @@
-import type { Explanation } from '../../engine/views/explain.js';
-import type { Page } from '../../engine/views/view-types.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
+import type { TableState } from '../../engine/tables/table-state.js';
+import type { Explanation } from '../../engine/views/explain.js';
 import type { ReadContext } from '../../engine/views/read-context.js';
 import { UntypedTableReader } from '../../engine/views/table-reader.js';
-import type { TableState } from '../../engine/tables/table-state.js';
+import type { Page } from '../../engine/views/view-types.js';
 
 interface CheckingContext extends ReadContext {
   /** Throws if the body must not read this table now. May return another reader, which then answers this read. */

@@ -42,7 +42,7 @@ export function stockOf({
     ? (pipeline({
         ...common,
         pipe: ({ events: all, saved }) => all.pipe(scanBy(saved.levels, ({ data }) => data.sku, next)),
-      }) as typeof ofFolds)
+      }) as unknown as typeof ofFolds)
     : ofFolds;
   const sizes = groupBy({
     name: 'sizes',

@@ -1,8 +1,7 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
-import { keepOmissions } from '../../../log/format/event-coder.js';
+import { systemTableOf, systemTableOfRow } from '../../../codecs/schema/table-roles.js';
 import { equalPlain } from '../../../codecs/values/equality.js';
 import { withUnknownFields } from '../../../codecs/values/unknown-fields.js';
-import { systemTableOf, systemTableOfRow } from '../../../codecs/schema/table-roles.js';
 import {
   createBatch,
   kindOf,
@@ -12,31 +11,32 @@ import {
   type AnyEvent,
   type Meta,
 } from '../../../log/batch.js';
-import type { ProjectionDefinition } from '../../../projections/definition/projection.js';
+import { RECORDING, withoutRecording } from '../../../log/batches/command-record.js';
 import { erasesOf } from '../../../log/erasure/erasure-batch.js';
-import { byteSearch, EVERYTHING, rowSearch, type ByteSearch } from '../texts/byte-search.js';
-import type { ReplacementCheck } from '../texts/check-replacements.js';
-import { DataRedactor, type Origin } from './data-redactor.js';
-import { allRules } from '../targets/declared-fields.js';
+import { keepOmissions } from '../../../log/format/event-coder.js';
+import type { ProjectionDefinition } from '../../../projections/definition/projection.js';
+import { storedRecordOf } from '../../recorded-commands/stored-record.js';
+import { changesSession } from '../../sessions/outcomes.js';
+import { isFiring } from '../../timers/fire-timer.js';
 import type { ErasureParts } from '../erasure-parts.js';
-import { keyId, rowId, type CommittedPlan, type ErasurePlan, type RowPatch } from '../targets/erasure-plan.js';
-import { isEventCopy, redactedCopy } from './event-copies.js';
 import { Findings } from '../findings.js';
-import { PlaceEraser } from '../places/place-eraser.js';
-import { isNumeric, OWN } from '../places/links.js';
-import { IN_RESULTS, IN_UNDEFINED, inProjection } from '../places/place-names.js';
-import { TablePlaces } from '../places/table-places.js';
-import { fixedTextsOf } from '../texts/fixed-texts.js';
-import { patchedRow, RowPatches, withFields } from '../targets/row-patches.js';
 import { changeInline, isInlineName } from '../older-schemas/inline-values.js';
 import { SAME_NAMES, type StoredNames, type StoredTable } from '../older-schemas/stored-names.js';
-import type { UndefinedTables } from './undefined-tables.js';
-import { isFiring } from '../../timers/fire-timer.js';
-import { RECORDING, withoutRecording } from '../../../log/batches/command-record.js';
-import { storedRecordOf } from '../../recorded-commands/stored-record.js';
+import { isNumeric, OWN } from '../places/links.js';
+import { PlaceEraser } from '../places/place-eraser.js';
+import { IN_RESULTS, IN_UNDEFINED, inProjection } from '../places/place-names.js';
+import { TablePlaces } from '../places/table-places.js';
+import { allRules } from '../targets/declared-fields.js';
+import { keyId, rowId, type CommittedPlan, type ErasurePlan, type RowPatch } from '../targets/erasure-plan.js';
 import { RecordedRules } from '../targets/recorded-rules.js';
-import { changesSession } from '../../sessions/outcomes.js';
+import { patchedRow, RowPatches, withFields } from '../targets/row-patches.js';
+import { byteSearch, EVERYTHING, rowSearch, type ByteSearch } from '../texts/byte-search.js';
+import type { ReplacementCheck } from '../texts/check-replacements.js';
+import { fixedTextsOf } from '../texts/fixed-texts.js';
+import { DataRedactor, type Origin } from './data-redactor.js';
+import { isEventCopy, redactedCopy } from './event-copies.js';
 import { markedAsErased, RecordRedactor } from './record-redactor.js';
+import type { UndefinedTables } from './undefined-tables.js';
 
 /** Changes batches and rows as if the erased values had never been there. */
 export class Redactor {

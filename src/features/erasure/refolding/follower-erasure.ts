@@ -1,27 +1,27 @@
-import { lossSequences } from '../../../log/system-catalog/incomplete-ranges.js';
-import { searchedLoss } from './searched-loss.js';
 import type { Row } from '../../../codecs/definitions/index-definition.js';
+import type { Engine } from '../../../engine/tables/engine.js';
 import { kindOf, type AnyBatch, type AnyChange } from '../../../log/batch.js';
+import type { ErasuresSince } from '../../../log/erasure/erasures.js';
 import { correctionSequences } from '../../../log/system-catalog/erasures.js';
+import { lossSequences } from '../../../log/system-catalog/incomplete-ranges.js';
 import { MemoirError } from '../../../platform/errors.js';
 import { platform } from '../../../platform/platform.js';
-import type { ProjectionDefinition } from '../../../projections/definition/projection.js';
-import type { Engine } from '../../../engine/tables/engine.js';
-import type { ErasuresSince } from '../../../log/erasure/erasures.js';
 import type { Revision } from '../../../projections/building/standalone-projection.js';
+import { sourceBatches, upstreamIn } from '../../../projections/chains/source-batches.js';
+import type { ProjectionDefinition } from '../../../projections/definition/projection.js';
+import { canBuild } from '../../../projections/new-build.js';
 import type { OpenTransaction } from '../../../txn/transaction.js';
 import { changeOf } from '../../../txn/writes/row-change.js';
-import { canBuild } from '../../../projections/new-build.js';
-import { eraseCopies } from '../redacting/erase-copies.js';
-import { eraseFromMemory, erasureOf } from '../storage/erase-from-memory.js';
 import type { ErasureParts } from '../erasure-parts.js';
-import { rowId, type CommittedPlan, type RowPatch, type StoreErasure } from '../targets/erasure-plan.js';
+import { eraseCopies } from '../redacting/erase-copies.js';
+import { Redactor } from '../redacting/redactor.js';
+import { eraseFromMemory, erasureOf } from '../storage/erase-from-memory.js';
 import { batchesInMemory, forEachInSlices, History } from '../storage/history.js';
+import { rowId, type CommittedPlan, type RowPatch, type StoreErasure } from '../targets/erasure-plan.js';
+import { correctingChanges } from '../targets/row-patches.js';
 import { addFollower, followersOf, stampWithSources, whenNotErasing, type FollowerParts } from './followers.js';
 import { Refold } from './refold.js';
-import { correctingChanges } from '../targets/row-patches.js';
-import { Redactor } from '../redacting/redactor.js';
-import { sourceBatches, upstreamIn } from '../../../projections/chains/source-batches.js';
+import { searchedLoss } from './searched-loss.js';
 
 /** Extra work that a projection does with its next batch, to apply an erasure. */
 export interface Correction extends Revision {

@@ -1,20 +1,10 @@
-import { searchedLoss } from './searched-loss.js';
-import { lossSequences } from '../../../log/system-catalog/incomplete-ranges.js';
+import { applyChange } from '../../../engine/tables/apply-batch.js';
 import type { AnyBatch } from '../../../log/batch.js';
+import { lossSequences } from '../../../log/system-catalog/incomplete-ranges.js';
+import { backfillEntry, clearKeptRows, lacksBackfill } from '../../../log/system-catalog/projection-dependencies.js';
 import { MemoirError } from '../../../platform/errors.js';
 import { obstaclesOf } from '../../../projections/building/obstacles.js';
 import { rebuiltBy, upstreamOf, withReaders } from '../../../projections/building/projection-versions.js';
-import type { ProjectionDefinition } from '../../../projections/definition/projection.js';
-import { applyChange } from '../../../engine/tables/apply-batch.js';
-import type { OpenTransaction } from '../../../txn/transaction.js';
-import { changeOf } from '../../../txn/writes/row-change.js';
-import { eraseCopies } from '../redacting/erase-copies.js';
-import type { ErasureParts } from '../erasure-parts.js';
-import type { ErasureReceipt } from '../erasure-types.js';
-import type { History } from '../storage/history.js';
-import { Refold } from './refold.js';
-import type { Redactor } from '../redacting/redactor.js';
-import { backfillEntry, clearKeptRows, lacksBackfill } from '../../../log/system-catalog/projection-dependencies.js';
 import { batchOfChanges } from '../../../projections/building/standalone-projection.js';
 import {
   awaitsRebuild,
@@ -24,6 +14,16 @@ import {
   withUpstream,
   type Adjustment,
 } from '../../../projections/chains/upstream.js';
+import type { ProjectionDefinition } from '../../../projections/definition/projection.js';
+import type { OpenTransaction } from '../../../txn/transaction.js';
+import { changeOf } from '../../../txn/writes/row-change.js';
+import type { ErasureParts } from '../erasure-parts.js';
+import type { ErasureReceipt } from '../erasure-types.js';
+import { eraseCopies } from '../redacting/erase-copies.js';
+import type { Redactor } from '../redacting/redactor.js';
+import type { History } from '../storage/history.js';
+import { Refold } from './refold.js';
+import { searchedLoss } from './searched-loss.js';
 
 type Definitions = readonly ProjectionDefinition[];
 

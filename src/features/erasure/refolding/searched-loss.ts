@@ -1,6 +1,6 @@
-import { Redactor } from '../redacting/redactor.js';
 import type { IncompleteRange } from '../../../log/system-catalog/incomplete-ranges.js';
 import type { ProjectionDefinition } from '../../../projections/definition/projection.js';
+import type { Redactor } from '../redacting/redactor.js';
 
 /**
  * The states in which a projection lacks rows, because a search has found an erased text in their keys. Nothing can

@@ -51,7 +51,8 @@ export class Checks {
     const expected = this.#expectedIn(writer);
     for (const name of writer.release.deployed) {
       this.#recorded.set(name, { release: writer.release, rows: expected[name] });
-      const difference = differenceOf(rowsOf(writer, name), expected[name]);
+      const rows = rowsUnlessStale(writer, name);
+      const difference = rows === undefined ? 'is refused' : differenceOf(rows, expected[name]);
       if (difference !== undefined && !this.#mayBeWrong(writer, name))
         this.faults.push({ kind: 'wrong rows', text: `${name} ${difference}` });
     }
@@ -115,7 +116,7 @@ export class Checks {
     return expectedRows(process.release, this.transactions, rowsOf(process, 'accounts'));
   }
 
-  /** Wrong rows need a forgotten version, and a log that lacks the batches to find them. A warning excuses none. */
+  /** Wrong or refused rows need a forgotten version, and a log that lacks the batches to repair them. */
   #mayBeWrong({ store }: Process, name: Name): boolean {
     const isUnverifiable =
       store.retainedFrom > 1 && withSources(name).some((one) => !READY_MADE_FROM_ROWS.includes(one));

@@ -22,15 +22,15 @@ import {
 } from '../../../../src/entries/index.js';
 import { avro } from '../../../../src/entries/avro.js';
 import { feature } from '../harness/feature.js';
+import { WRITABLE } from '../harness/kinds.js';
 import { expectMatch, expectTrue } from '../harness/match.js';
-import { attemptAsync } from '../harness/outcome.js';
+import { attempt, attemptAsync } from '../harness/outcome.js';
 import { step } from '../harness/part.js';
 import type { Db, Event, Tables, Tx } from '../harness/store-types.js';
 import { eventTypes } from './events.js';
 import { checkFold } from './folds.js';
 import { KEYS } from './rows.js';
 
-const ENOUGH = new Error('the body has read enough');
 const Count = t.strict({ city: t.string, n: t.number });
 const cities = table(Count, { primaryKey: 'city' });
 
@@ -158,10 +158,11 @@ export const pipelines = feature({
       },
       steps: {
         'read the events of a body in the pipeline': step({
-          async run() {
+          kinds: WRITABLE,
+          run() {
             const data = { no: 2, person: KEYS.people[0]!, text: '', amount: 3 };
             const amountIn = (tx: Tx) => tx['amounts']!.get('0')?.['n'] ?? 0;
-            const body = (tx: Tx): never => {
+            const body = (tx: Tx): void => {
               const before = amountIn(tx) as number;
               for (const added of [3, 6]) {
                 tx.emit('Noted', data, {});
@@ -171,10 +172,9 @@ export const pipelines = feature({
                   [before + added, before],
                 );
               }
-              throw ENOUGH;
             };
-            const error = await Promise.try(() => world.writer.transact(body)).catch((thrown: unknown) => thrown);
-            if (error !== ENOUGH && (error as MemoirError).code !== 'ProjectionStale') throw error;
+            const { reason } = attempt(() => world.writer.with(body));
+            expectTrue('a body cannot read its own events', reason !== 'ReadAfterWrite', reason);
           },
         }),
         'start or resume a pipeline': step({

@@ -105,7 +105,7 @@ describe('the projections of a store', () => {
 
   it('throw in the background for the past states from which `eraseIn` has removed a row', async () => {
     const store = createStore({ tables, events, keep: { batches: 1 } });
-    await using background = await store.project(visits, { keep: 'all', hold: true });
+    using background = await store.project(visits, { keep: 'all', hold: true });
     fill(store as never);
     await background.waitFor(store.head);
     store.transact((tx) => tx.people.delete('p3'));

@@ -205,10 +205,10 @@ describe('a background projection from a snapshot', () => {
         ...common,
         on: { Received: (tx, { data }) => void tx.levels.put({ ...data, qty: factor * data.qty }) },
       });
-    await using old = await store.project(first);
+    using old = await store.project(first);
     const snapshot = await readSnapshot(await old.snapshot().toBytes(), { codec: avro });
-    await using minified = await store.project(withFactor(1), { snapshot });
-    await using changed = await store.project(withFactor(2), { snapshot });
+    using minified = await store.project(withFactor(1), { snapshot });
+    using changed = await store.project(withFactor(2), { snapshot });
     expect([minified, changed].map((one) => one.now().levels.get('a')?.qty)).toEqual([10, 20]);
     expect(warnings).toEqual(['ProjectionRepaired']);
   });

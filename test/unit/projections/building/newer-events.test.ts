@@ -51,7 +51,8 @@ describe.each([false, true])('a rollback across an event type that a projection 
     expect(await planned(old)).toEqual(['refuses reads of the projection levels']);
     errors = [];
     expect([await run(old, 'Received'), await run(old)]).toEqual(['ProjectionStale', 'ProjectionStale']);
-    expect(errors).toMatchObject(Array(2).fill({ reason: 'ReleaseTooOld', projection: 'levels', event: 'Restocked' }));
+    const refusal = { reason: 'ReleaseTooOld', projection: 'levels', event: 'Restocked' };
+    expect(errors).toMatchObject([refusal, refusal]);
     expect(await run(newer)).toBe(50);
   });
 
