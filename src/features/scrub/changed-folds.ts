@@ -1,6 +1,6 @@
 import type { AnyBatch } from '../../log/batch.js';
 import { erasesOf } from '../../log/erasure/erasure-batch.js';
-import { ORIGINS, originSequence } from '../../log/system-catalog/projection-dependencies.js';
+import { mixedSequence, ORIGINS, originSequence } from '../../log/system-catalog/projection-dependencies.js';
 import { projectionStatus } from '../../log/system-catalog/projection-versions.js';
 import { runSteps, type Steps } from '../../platform/async/steps.js';
 import { platform } from '../../platform/platform.js';
@@ -23,34 +23,58 @@ type Definitions = readonly ProjectionDefinition[];
 export class ChangedFolds {
   readonly #parts: ProjectionParts;
   readonly #checks = new WeakMap<ProjectionDefinition, BatchCheck>();
+  #justRepaired: readonly string[] = [];
 
   constructor(parts: ProjectionParts) {
     this.#parts = parts;
   }
 
-  /** The projections that differ in their newest inputs, or that several folds are recorded to have written. */
+  /**
+   * The projections that the scrub must compare before they are read. They differ in their newest inputs, or since the
+   * batch in which another process has found a difference, or have had no input since another process repaired them.
+   */
   async inNewestInputs(stored: ScrubbedLog | undefined, all: Definitions): Promise<Definitions> {
-    const parts = this.#parts;
-    const { metadata, log, retained } = parts;
+    const { retained, feed, differingRows } = this.#parts;
     const definitions = all.filter((one) => this.#isRecorded(one));
+    if (definitions.length === 0) return [];
     const stamp = retained.stamp();
     const check = (): void => {
-      if (!stamp.isValid || parts.feed.closed) throw buildAborted(definitions[0]!.name);
+      if (!stamp.isValid || feed.closed) throw buildAborted(definitions[0]!.name);
     };
-    const mixed = definitions.filter(
-      ({ name }) => metadata.sequences.get(originSequence(name)) === ORIGINS.severalFolds,
-    );
-    const others = definitions.filter((one) => !mixed.includes(one));
-    const differing = new Map(mixed.map(({ name }) => [name, log.head]));
-    if (others.length > 0) {
-      // Batches that cannot be read prove nothing. The scrub reports them.
-      const found = await runSteps(compareNewestInputs(parts, stored, others, new TimeSlice(platform)), check).catch(
-        () => [],
-      );
-      for (const [name, offset] of found) differing.set(name, offset);
+    try {
+      await runSteps(this.#compareAtOpening(stored, definitions), check);
+    } catch {
+      // Batches that cannot be read prove nothing, so the findings of others stand. The scrub reports those batches.
+      for (const one of definitions) if (this.#mixedSince(one) > 0) differingRows.add(one.name, this.#mixedSince(one));
     }
-    for (const [name, offset] of differing) parts.differingRows.add(name, offset);
-    return definitions.filter(({ name }) => differing.has(name));
+    return definitions.filter(({ name }) => differingRows.has(name) || this.#justRepaired.includes(name));
+  }
+
+  *#compareAtOpening(stored: ScrubbedLog | undefined, definitions: Definitions): Steps<void> {
+    const parts = this.#parts;
+    const pacer = new TimeSlice(platform);
+    const { differing, justRepaired } = yield* compareNewestInputs(parts, stored, definitions, pacer);
+    this.#justRepaired = justRepaired;
+    for (const definition of definitions) {
+      const { name } = definition;
+      const first = this.#mixedSince(definition);
+      let offset = differing.get(name);
+      if (offset === undefined && first > 0)
+        offset = (yield* compareRetainedInputs(parts, stored, definition, pacer, first)).get(name);
+      if (offset === undefined) parts.differingRows.confirm(name);
+      else parts.differingRows.add(name, offset);
+    }
+  }
+
+  #mixedSince({ name }: ProjectionDefinition): number {
+    return this.#parts.metadata.sequences.get(mixedSequence(name)) ?? 0;
+  }
+
+  /** True if rows that differ from a new fold need no other proof. Asking ends the suspicion after a repair. */
+  takeSuspicion(projection: string): boolean {
+    const isSuspect = this.#justRepaired.includes(projection);
+    this.#justRepaired = this.#justRepaired.filter((name) => name !== projection);
+    return isSuspect || this.#parts.differingRows.has(projection);
   }
 
   /** True if a projection differs in any batch that the log has retained. */

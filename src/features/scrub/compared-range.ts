@@ -12,6 +12,8 @@ import type { ProjectionParts } from '../../projections/projections-feature.js';
  */
 export class ComparedRange {
   readonly definitions: readonly ProjectionDefinition[];
+  /** The projections whose range is empty, because their last input was followed by a repair. */
+  readonly justRepaired: string[] = [];
   readonly #all: readonly ProjectionDefinition[];
   readonly #head: number;
   readonly #inputsMax: number;
@@ -49,6 +51,8 @@ export class ComparedRange {
     let isAdded = false;
     for (const definition of this.definitions) {
       const range = this.#ranges.get(definition.name)!;
+      const isRepair = batch.meta['repair'] === true && replaced.includes(definition);
+      if (isRepair && range.first === undefined && range.inputs === 0) this.justRepaired.push(definition.name);
       if (replaced.includes(definition) || range.inputs >= this.#inputsMax) range.first ??= batch.offset + 1;
       if (range.first !== undefined) continue;
       range.inputs += inputsIn(definition, batch);

@@ -30,13 +30,16 @@ const NEWEST = { inputs: 1000, batches: 10_000, bytes: 2 ** 22 };
 /** The most batches that are read at a time. */
 const PAGE_BATCHES_MAX = 256;
 
-/** Compares the newest inputs of each projection, on the tables of the store, which stay as they are. */
+/**
+ * Compares the newest inputs of each projection, on the tables of the store, which stay as they are. Also returns the
+ * projections that have had no input since a repair, so that the log says nothing about their folds.
+ */
 export function* compareNewestInputs(
   parts: ProjectionParts,
   stored: ScrubbedLog | undefined,
   definitions: Definitions,
   pacer: Pacer,
-): Steps<Differing> {
+): Steps<{ readonly differing: Differing; readonly justRepaired: readonly string[] }> {
   const { log, committer, engine } = parts;
   const { head } = log;
   const range = new ComparedRange(parts, definitions, NEWEST.inputs);
@@ -51,28 +54,36 @@ export function* compareNewestInputs(
   // The tables also have the batches that were appended meanwhile, which only need to be undone.
   const newer = Array.from({ length: committer.head - head }, (_, i) => committer.find(committer.head - i));
   const differing: Differing = new Map();
-  if (newer.includes(undefined) || !range.hasInputs) return differing;
-  compareBackwards(parts, engine, range, [...(newer as AnyBatch[]), ...older], differing);
-  return differing;
+  if (!newer.includes(undefined) && range.hasInputs)
+    compareBackwards(parts, engine, range, [...(newer as AnyBatch[]), ...older], differing);
+  return { differing, justRepaired: range.justRepaired };
 }
 
-/** Compares all batches that the log has retained, on a copy of the tables. */
+/**
+ * Compares the batches that the log has retained, on a copy of the tables.
+ *
+ * @param first a batch that has differed in another process. The comparison ends there, and counts it as differing if
+ * it cannot get that far.
+ */
 export function* compareRetainedInputs(
   parts: ProjectionParts,
   stored: ScrubbedLog | undefined,
   definition: ProjectionDefinition,
   pacer: Pacer,
+  first?: number,
 ): Steps<Differing> {
   const range = new ComparedRange(parts, [definition], Infinity);
   const pages = new LogPages(parts, stored, [definition], pacer);
   const engine = yield* copyOfTables(parts, definition, pacer);
   const differing: Differing = new Map();
-  while (!range.isComplete && pages.hasNext && differing.size === 0) {
+  while (!range.isComplete && pages.hasNext && pages.next >= (first ?? 0) && differing.size === 0) {
     const page = range.take(yield* pages.read());
     compareBackwards(parts, engine, range, page, differing);
     for (const batch of page) revertBatch(engine, { ...batch, changes: changesOf(batch, [definition]) });
     engine.trim(engine.version, Infinity);
   }
+  if (first !== undefined && differing.size === 0 && (pages.next >= first || !range.has(definition.name, first)))
+    differing.set(definition.name, first);
   return differing;
 }
 

@@ -1,10 +1,15 @@
 // What a store does when its folds give other rows than the log has recorded. The tables of the projection, and those
 // of the projections that depend on it, cannot be read until it is rebuilt, or the scrub finds its rows equal.
-// Transactions go on folding, so the first one with input records that several folds have written the rows.
+// Transactions go on folding, so the first one with input records the batch that differs for later processes.
 // See docs/design/projections.md#changed-folds.
 
 import type { StoreParts } from '../../core/store-parts.js';
-import { backfillsIn, ORIGINS, originSequence } from '../../log/system-catalog/projection-dependencies.js';
+import {
+  backfillsIn,
+  mixedSequence,
+  ORIGINS,
+  originSequence,
+} from '../../log/system-catalog/projection-dependencies.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import { rebuiltBy, withReaders } from '../building/projection-versions.js';
@@ -16,6 +21,8 @@ type Parts = Pick<StoreParts, 'log' | 'transactions' | 'metadata'> & {
   readonly settings: { readonly machine?: unknown; readonly isReadOnly: boolean; readonly isForTool: boolean };
 };
 
+type SequenceNames = Readonly<Record<'origin' | 'mixed', string>>;
+
 export const KEEP_ROWS = 'If a change is meant only for new batches, give the projection `keepRows: true`';
 
 export class DifferingRows {
@@ -26,13 +33,17 @@ export class DifferingRows {
   readonly #found = new Map<string, number>();
   /** The projections whose earlier batches differ although their rows are right, until a batch has recorded that. */
   readonly #acquitted = new Set<string>();
+  /** The projections that this process has compared without a finding. */
+  readonly #compared = new Set<string>();
 
   constructor(parts: Parts, refused: RefusedReads, projector: Projector | undefined) {
     this.#parts = parts;
     this.#refused = refused;
     this.#projector = projector;
     if (projector === undefined || parts.settings.machine !== undefined) return;
-    const sequences = new Map(projector.definitions.map(({ name }) => [name, originSequence(name)]));
+    const sequences = new Map(
+      projector.definitions.map(({ name }) => [name, { origin: originSequence(name), mixed: mixedSequence(name) }]),
+    );
     parts.transactions.hooks.add('stamp', (tx) => {
       for (const { definition } of projector.recordsAt(Infinity))
         this.#record(tx, definition, sequences.get(definition.name)!);
@@ -49,10 +60,16 @@ export class DifferingRows {
     if (earlier === undefined) this.#updateReads();
   }
 
+  /** Call if the log agrees with the folds of this process, which may then withdraw the finding of another one. */
+  confirm(projection: string): void {
+    this.#compared.add(projection);
+  }
+
   /** Call if the rows after a batch equal a new fold. A difference in a later batch stays. */
   acquit(projection: string, offset: number): void {
     if ((this.#found.get(projection) ?? Infinity) > offset) return;
     this.#found.delete(projection);
+    this.#compared.add(projection);
     this.#acquitted.add(projection);
     this.#updateReads();
   }
@@ -60,6 +77,7 @@ export class DifferingRows {
   /** Forgets all findings, for example because another state has replaced the store's. */
   clear(): void {
     this.#acquitted.clear();
+    this.#compared.clear();
     if (this.#found.size === 0) return;
     this.#found.clear();
     this.#updateReads();
@@ -89,17 +107,21 @@ export class DifferingRows {
     }
   };
 
-  #record(tx: OpenTransaction, definition: ProjectionDefinition, sequence: string): void {
+  #record(tx: OpenTransaction, definition: ProjectionDefinition, { origin, mixed }: SequenceNames): void {
     const { name, keepRows } = definition;
-    const stored = tx.storedSequences.get(sequence) ?? ORIGINS.oneFold;
-    if (keepRows) return tx.setSequence(sequence, ORIGINS.keptOnPurpose);
-    if (stored === ORIGINS.oneFold && this.#found.size + this.#acquitted.size === 0) return;
+    const isKept = tx.storedSequences.get(origin) === ORIGINS.keptOnPurpose;
+    const isMixed = (tx.storedSequences.get(mixed) ?? 0) > 0;
+    if (!keepRows && !isKept && !isMixed && this.#found.size + this.#acquitted.size === 0) return;
     const isAcquitted = this.#acquitted.delete(name);
-    if (isRebuildOf(tx, name)) {
-      if (stored !== ORIGINS.oneFold) tx.recordSequence(sequence, ORIGINS.oneFold);
-    } else if (this.#found.has(name)) {
-      if (hasWrittenInput(tx, definition)) tx.setSequence(sequence, ORIGINS.severalFolds);
-    } else if (isAcquitted || stored === ORIGINS.keptOnPurpose) tx.recordSequence(sequence, ORIGINS.oneFold);
+    const isRebuild = isRebuildOf(tx, name);
+    const differing = keepRows || isRebuild ? undefined : this.#found.get(name);
+    if (differing !== undefined) {
+      if (!isMixed && hasWrittenInput(tx, definition)) tx.setSequence(mixed, differing);
+      return;
+    }
+    if (keepRows) tx.setSequence(origin, ORIGINS.keptOnPurpose);
+    else if (isKept || isAcquitted) tx.recordSequence(origin, ORIGINS.oneFold);
+    if (isMixed && (keepRows || isRebuild || this.#compared.has(name))) tx.setSequence(mixed, 0);
   }
 }
 

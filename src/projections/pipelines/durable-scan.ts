@@ -51,6 +51,14 @@ export function scanStep<S, A>(
     // The copy has shown that the accumulator does not modify its state, so the seed itself can take its place.
     const isSeed = last.seedOf !== undefined && (state === undefined || identity.restore(state) === seed);
     if (isSeed && equalPlain(seed, copy)) value = accumulator(seed, input, last.index ?? unknownIndex);
+    // An object that the accumulator returns in two calls, and has from neither argument, is a constant of the program.
+    const isEqual = typeof value === 'object' && !objects.includes(value) && equalPlain(copy, value);
+    if (
+      isEqual &&
+      !traverse(input).objects.has(value as object) &&
+      accumulator(copy, input, last.index ?? unknownIndex) === value
+    )
+      identity.addRead([value]);
     const index = last.index === undefined ? undefined : last.index + 1;
     return { state: { value, seedOf: identity.seedOf(value), index, ...layoutOf(value, seed, input) }, emit: [value] };
   };
@@ -94,10 +102,10 @@ function arranged(state: Scanned<unknown>, wholeSeed: unknown, copies: unknown[]
 /** @param input what it holds twice does not count: two versions of a row share objects only in memory */
 function layoutOf(state: unknown, wholeSeed: unknown, input?: unknown): Layout {
   const orders: Order[] = [];
-  const repeats = traverse(state, wholeSeed, (value, names, seed) =>
+  const { repeats } = traverse(state, wholeSeed, (value, names, seed) =>
     orders.push(orderOf(Object.keys(value), names, Object.keys(withNames([...namesInSeed(value, seed), ...names])))),
   );
-  const ofInput = new Set(repeats.length === 0 ? [] : traverse(input).map(({ object }) => object));
+  const ofInput = new Set(repeats.length === 0 ? [] : traverse(input).repeats.map(({ object }) => object));
   const shared = repeats.filter(({ object }) => !ofInput.has(object)).map(({ places }) => places);
   return {
     orders: orders.some((order) => order.length > 0) ? orders : undefined,
@@ -105,7 +113,7 @@ function layoutOf(state: unknown, wholeSeed: unknown, input?: unknown): Layout {
   };
 }
 
-/** Visits the objects in a value, depth first by sorted name. Returns those that it has met before. */
+/** Visits the objects in a value, depth first by sorted name. Also returns those that it has met twice. */
 function traverse(whole: unknown, wholeSeed?: unknown, onPlain?: (one: Fields, names: Names, seed: unknown) => void) {
   const repeats: { readonly object: object; readonly places: readonly [number, number] }[] = [];
   const firstPlaces = new Map<object, number>();
@@ -131,7 +139,7 @@ function traverse(whole: unknown, wholeSeed?: unknown, onPlain?: (one: Fields, n
     // A state beyond the limits, such as a cyclic one, is refused when it is stored.
     if (!(error instanceof ValueError)) throw error;
   }
-  return repeats;
+  return { objects: firstPlaces, repeats };
 }
 
 function orderOf(actual: readonly string[], sorted: readonly string[], implied: readonly string[]): Order {

@@ -2,7 +2,8 @@
 // results of RxJS, and neither depends on what the process has seen before the current input:
 //
 // - A state that is still the seed is recorded as such, and is passed on as the seed itself.
-// - An object that the accumulator has taken over from its state is the same object as an equal previous value.
+// - An object that the accumulator has taken over from its state, or a constant that it returns, is the same object as
+//   an equal previous value.
 
 import { equalPlain } from '../../codecs/values/equality.js';
 import { type DurableRun, sortedCopy } from './durable-state.js';

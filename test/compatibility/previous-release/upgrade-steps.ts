@@ -70,7 +70,6 @@ export const EDITS: readonly Edit[] = [
   },
   {
     step: 'Retry after `ReleaseInactive`',
-    path: 'examples/recipes/lock-service.ts',
     from: "'ActivationPending'",
     to: "'ReleaseInactive'",
   },

@@ -3,6 +3,7 @@ import type { AnyBatch } from '../../../log/batch.js';
 import { lossSequences } from '../../../log/system-catalog/incomplete-ranges.js';
 import { backfillEntry, clearKeptRows, lacksBackfill } from '../../../log/system-catalog/projection-dependencies.js';
 import { MemoirError } from '../../../platform/errors.js';
+import { refuseNewerEvents } from '../../../projections/building/newer-events.js';
 import { obstaclesOf } from '../../../projections/building/obstacles.js';
 import { rebuiltBy, upstreamOf, withReaders } from '../../../projections/building/projection-versions.js';
 import { batchOfChanges } from '../../../projections/building/standalone-projection.js';
@@ -63,7 +64,11 @@ export class ProjectionCorrections {
     return this.#refold?.lostHistory ?? [];
   }
 
-  /** Refolds the history, which the redactor must already have scanned. @throws `ProjectionFailed`, `ImpureFold` */
+  /**
+   * Refolds the history, which the redactor must already have scanned.
+   *
+   * @throws `ProjectionFailed`, `ImpureFold`, or `ProjectionStale` at an event that only a newer release folds
+   */
   async refold(history: History, redactor: Redactor): Promise<void> {
     const definitions = this.#affected(redactor);
     this.#refolded = definitions;
@@ -75,6 +80,7 @@ export class ProjectionCorrections {
     await refold.load(history);
     const { upstream, adjustment } = await this.#verifiedUpstream(history, redactor);
     await history.forEachBatch((batch) => {
+      refuseNewerEvents(definitions, batch, this.#parts.settings);
       refold.fold(this.#input(batch, redactor, upstream), batch.changes);
       return batch.sequences && refold.compareConverted(batch, history);
     });
@@ -117,6 +123,7 @@ export class ProjectionCorrections {
     while (this.#last.offset < Math.min(to, committer.head, redactor.last - 1) && !this.#isReverted) {
       const batch = committer.find(this.#last.offset + 1)!;
       if (this.#rebuildsUpstream(batch)) return;
+      refuseNewerEvents(this.#refolded, batch, this.#parts.settings);
       const redacted = redactor.batch(batch);
       const revisions = this.#refold?.revisions;
       this.#refold?.fold(redacted, batch.changes);

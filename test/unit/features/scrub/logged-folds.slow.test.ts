@@ -58,6 +58,7 @@ describe.each([false, true])('a changed constant (pipeline: %s)', (isPipeline) =
     await run({ isPipeline }, 10, 5);
     makeLogsLong();
     expect([await run({ isPipeline, factor: 2 }), warnings]).toEqual([30, ['ProjectionRepaired']]);
+    await run({ isPipeline, factor: 2 }, 1);
     await using again = await open({ isPipeline, factor: 2 });
     expect(again.stats().scrub).toMatchObject([{ state: 'pending' }, { state: 'pending' }]);
   });
@@ -79,6 +80,17 @@ describe('a changed fold that cannot be repaired', () => {
     await receive(changed, 1, 1100);
     await changed.close();
     expect([await run({ factor: 2 }), await run({})]).toEqual(['FoldChanged', 'FoldChanged']);
+  });
+
+  it('is accepted again by the folds that agree with all batches since the difference', async () => {
+    await beginWithoutFirstBatches();
+    await using changed = await open({ factor: 2 });
+    await receive(changed, 0, 1100);
+    await changed.close();
+    expect([await run({ factor: 2 }), await run({}, 1), await run({})]).toEqual(['FoldChanged', 16, 16]);
+    await using store = await open();
+    const { sequences } = await store.batch(store.head);
+    expect(sequences).toEqual({ 'memoir.dependency.mixed.levels': 0 });
   });
 
   it('can be read with keepRows, and also when that option is removed later', async () => {
@@ -143,6 +155,34 @@ describe('a changed fold that cannot be repaired', () => {
     await beginWithoutFirstBatches();
     expect(levelIn(await open({ factor: 2 }, { scrub: false }))).toBe(15);
   });
+});
+
+it('repairs a projection of rows that another fold has repaired after its last input', async () => {
+  const Item = t.strict({ id: t.number, qty: t.number });
+  const items = table(Item, { primaryKey: 'id' });
+  const openWith = async (factor: number, options: object = {}) => {
+    const scaled = projection({
+      name: 'scaled',
+      from: 'rows',
+      sources: { items },
+      tables: { scaled: table(Item, { primaryKey: 'id' }) },
+      on: { changes: { items: (tx, { after }) => void tx.scaled.put({ id: after!.id, qty: factor * after!.qty }) } },
+    });
+    const log = fileLog({ dir, fsync: 'never' });
+    return openStore({ tables: { items }, projections: [scaled], log, onError: () => undefined, ...options });
+  };
+  await using first = await openWith(1, { log: fileLog({ dir: testFolder() }) });
+  await first.transact((tx) => tx.items.insert({ id: 1, qty: 10 }));
+  await using old = await openWith(1, {
+    snapshot: await readSnapshot(await first.snapshot().toBytes(), { codec: avro }),
+  });
+  await old.transact((tx) => tx.items.insert({ id: 2, qty: 5 }));
+  await old.close();
+  makeLogsLong();
+  for (const factor of [2, 1, 1]) {
+    await using store = await openWith(factor);
+    expect(store.now().scaled.get(1)?.qty).toBe(10 * factor);
+  }
 });
 
 describe('two releases with different folds on one log', () => {

@@ -1,5 +1,17 @@
 import * as t from 'io-ts';
-import { decideOn, decider, openStore, planRelease, readAt, schedule, type MemoirError } from 'memoir';
+import {
+  decideOn,
+  decider,
+  event,
+  openStore,
+  planRelease,
+  projection,
+  readAt,
+  schedule,
+  table,
+  type MemoirError,
+  type Transaction,
+} from 'memoir';
 import { commandOn } from 'memoir/commands';
 import { fileLog } from 'memoir/log/file';
 import { beforeEach, describe, expect, it } from 'vitest';
@@ -56,6 +68,16 @@ describe.each([false, true])('a rollback across an event type that a projection 
     expect(await run(newer)).toBe(50);
   });
 
+  it('refuses those rows in a read-only store that starts from a snapshot', async () => {
+    await run(old, 'Received');
+    await run({ isPipeline, restocks: true, version: 2 }, 'Restocked');
+    await using writer = await openStore(optionsOf(old));
+    for (const qty of [1, 2]) await writer.transact((tx) => tx.emit('Received', { sku: 'a', qty }));
+    await writer.saveSnapshot();
+    await using reader = await openStore({ ...optionsOf(old), readOnly: true });
+    expect(levelIn(reader)).toBe('ProjectionStale');
+  });
+
   it('rebuilds its own version if the log has no such event', async () => {
     await run(old, 'Received');
     await run({ isPipeline, restocks: true, version: 2, factor: 2 }, 'Received');
@@ -89,6 +111,33 @@ describe('the release after such a rollback', () => {
     await run({ restocks: true, factor: 2 }, 'Received');
     expect(await run({})).toBe('FoldChanged');
   });
+});
+
+it('does not let an erasure fold a projection again without the newer events', async () => {
+  const users = table(t.strict({ id: t.string, name: t.string }), { primaryKey: 'id' });
+  const personal = { table: 'users', key: 'user', fields: { name: 'erased' }, from: { name: 'name' } } as const;
+  const Paid = event(t.strict({ user: t.string, name: t.string, sum: t.number }), { personal });
+  const totals = table(t.strict({ id: t.number, sum: t.number }), { primaryKey: 'id' });
+  const add = (tx: Transaction<{ totals: typeof totals }>, { data }: { data: { sum: number } }) =>
+    void tx.totals.put({ id: 1, sum: (tx.totals.get(1)?.sum ?? 0) + data.sum });
+  const open = (refunds: boolean) => {
+    const events = { Paid, ...(refunds && { Refunded: Paid }) } as Record<'Paid' | 'Refunded', typeof Paid>;
+    const on = { Paid: add, ...(refunds && { Refunded: add }) };
+    const projections = [projection({ name: 'totals', events, tables: { totals }, on })] as const;
+    return openStore({ tables: { users }, events, projections, log });
+  };
+  await using first = await open(false);
+  await first.transact((tx) => tx.users.insert({ id: 'a', name: 'Ada Lovelace' }));
+  await first.close();
+  await using newer = await open(true);
+  await newer.transact((tx) => {
+    tx.emit('Paid', { user: 'a', name: 'Ada Lovelace', sum: 100 });
+    tx.emit('Refunded', { user: 'b', name: 'Grace Hopper', sum: -30 });
+  });
+  await newer.close();
+  await using old = await open(false);
+  await old.erase({ table: 'users', key: 'a' }, { fields: { name: 'erased' }, keep: ['projection:totals'] });
+  expect(old.now().totals.get(1)?.sum).toBe(70);
 });
 
 it('fires a timer that the older release could not decide on when the newer one returns', async () => {

@@ -21,6 +21,8 @@ interface Operators {
 type Idiom = (operators: Operators) => rx.OperatorFunction<Bid, unknown>;
 
 const NO_BID: Bid = { who: '', cents: 99 };
+const HIGH: Bid = { who: 'high', cents: 1000 };
+const LOW: Bid = { who: 'low', cents: 1 };
 const BIDS = [50, 60, 300, 200, 300, 400, 0, 10, 99, 500].map((cents, i) => ({
   who: cents === 99 ? '' : `b${i}`,
   cents,
@@ -45,6 +47,19 @@ const IDIOMS: Record<string, Idiom> = {
   'two equal copies': ({ scan, pairwise }) =>
     rx.pipe(
       scan((best: Bid) => ({ ...best }), NO_BID),
+      pairwise(),
+      isChange,
+    ),
+  'two constants': ({ scan, pairwise }) =>
+    rx.pipe(
+      scan((_: Bid, bid: Bid) => (bid.cents > 100 ? HIGH : LOW), NO_BID),
+      pairwise(),
+      isChange,
+    ),
+  'two equal inputs': ({ scan, pairwise }) =>
+    rx.pipe(
+      rx.map(() => ({ ...HIGH })),
+      scan((_: Bid, bid: Bid) => bid, NO_BID),
       pairwise(),
       isChange,
     ),
