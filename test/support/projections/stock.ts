@@ -39,10 +39,10 @@ export function stockOf({
     void tx.levels.put(next(tx.levels.get(one.data.sku), one));
   const ofFolds = projection({ ...common, on: { Received: fold, ...(restocks && { Restocked: fold }) } as never });
   const levels = isPipeline
-    ? (pipeline({
+    ? pipeline({
         ...common,
         pipe: ({ events: all, saved }) => all.pipe(scanBy(saved.levels, ({ data }) => data.sku, next)),
-      }) as unknown as typeof ofFolds)
+      })
     : ofFolds;
   const sizes = groupBy({
     name: 'sizes',

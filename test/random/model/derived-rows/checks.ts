@@ -140,7 +140,7 @@ export class Checks {
 
   #checkErrors({ errors, store }: Process): void {
     for (const { reason, projection, message } of errors.splice(0)) {
-      const lacksBatches = reason === 'ReaderNotRebuilt' && store.retainedFrom > 1;
+      const lacksBatches = (reason === 'ReaderNotRebuilt' || reason === 'FoldChanged') && store.retainedFrom > 1;
       if (reason === 'ProjectionRepaired' || reason === 'SourceDiffers' || lacksBatches) {
         if (!this.#isSuspect(projection as Name)) this.faults.push({ kind: 'needless repair', text: message });
       } else if (!EXPECTED_WARNINGS.includes(reason))

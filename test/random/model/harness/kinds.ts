@@ -9,7 +9,7 @@ import { sharedLog } from '../../../../src/entries/log-shared.js';
 import { fastDisk } from '../../../support/logs/fast-disk.js';
 import type { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { expectMatch } from './match.js';
-import { Refusal } from './outcome.js';
+import { attempt, Refusal } from './outcome.js';
 import type { Committed, Store, Tables, Tx } from './store-types.js';
 import type { Tenants } from './tenants.js';
 
@@ -161,8 +161,11 @@ const stateMachines: Open = async (site, snapshot) => {
     expectMatch('the answer of another node', other, answer);
     return answer!;
   };
-  // The snapshot may be of other definitions.
-  for (const data of leader.setupEntries({ at: site.now(), redefine: snapshot !== undefined })) propose(data);
+  // A snapshot may be of other definitions.
+  const setUp = (redefine: boolean): void => {
+    for (const data of leader.setupEntries({ at: site.now(), redefine })) propose(data);
+  };
+  setUp(snapshot !== undefined);
   return {
     ...deploymentOf(...nodes.map((node) => node.store).toReversed()),
     replicated: { commands: { run }, entries },
@@ -176,7 +179,10 @@ const stateMachines: Open = async (site, snapshot) => {
       Promise.resolve(
         leader.timerEntries({ at: Math.max(site.now(), leader.store.lastBatch()?.at ?? 0) }).map(propose),
       ),
-    restore,
+    async restore(bytes) {
+      await restore(bytes);
+      if (attempt(() => [...leader.setupEntries({ at: site.now() })]).code === 'SchemaIncompatible') setUp(true);
+    },
     close: () => Promise.resolve(nodes.forEach((node) => node.close())),
   };
 };
