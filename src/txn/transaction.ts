@@ -48,12 +48,13 @@ export class OpenTransaction implements WriteContext, FoldingBody<OpenTransactio
   /** Set while the body runs, if a hook watches what it reads. */
   readSet: WriteContext['readSet'];
   readonly lineage: string;
-  readonly offset: number;
-  readonly at: number;
-  readonly id: string | undefined;
-  readonly meta: Meta;
+  offset: number;
+  at: number;
+  id: string | undefined;
+  meta: Meta;
   readonly engine: Engine;
   readonly development: boolean;
+  isUnsampled = false;
   readonly guards: WriteContext['guards'];
   readonly readOnlyDates: boolean;
   readonly updateCopy: WriteContext['updateCopy'];
@@ -142,6 +143,19 @@ export class OpenTransaction implements WriteContext, FoldingBody<OpenTransactio
     const { abortReason } = this;
     if (abortReason !== undefined) throw abortReason;
     throw new MemoirError('TransactionEnded', 'the transaction has ended: use `tx` only inside its body');
+  }
+
+  /** Begins again, for a batch that a build does not sample. The transaction must have ended. */
+  reopen({ offset, at, id, meta }: Pick<TransactionStart, 'offset' | 'at' | 'id' | 'meta'>): this {
+    this.offset = offset;
+    this.at = at;
+    this.id = id;
+    this.meta = meta;
+    this.bytes = this.changes = this.statements = 0;
+    this.#abortReason = undefined;
+    if (this.violations.length > 0) this.violations.length = 0;
+    this.isUnsampled = this.#open = true;
+    return this;
   }
 
   end(): void {

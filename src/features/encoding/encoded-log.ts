@@ -53,11 +53,12 @@ export class EncodedLog extends MemoryLog {
     if (this.#bytes.get(segment)?.add(index, body, fingerprint) === false) this.#bytes.delete(segment);
   }
 
-  override find(offset: number, selection?: BatchSelection): AnyBatch | undefined {
+  override find(offset: number, selection?: BatchSelection, last = offset): AnyBatch | undefined {
     if (!(offset >= this.floor && offset <= this.head)) return undefined;
     const stored = this.segments.get(segmentOf(offset));
-    if (stored === undefined) return this.#encoded.get(segmentOf(offset))!.batch(indexInSegment(offset), selection);
-    const batch = stored[indexInSegment(offset)];
+    const index = indexInSegment(offset);
+    if (stored === undefined) return this.#encoded.get(segmentOf(offset))!.batch(index, selection, last - offset);
+    const batch = stored[index];
     return batch instanceof EncodedBatch ? batch.decode(selection) : batch;
   }
 

@@ -8,7 +8,7 @@ import { guardBatch } from '../../log/batches/defensive-copies.js';
 import type { BatchDecoder } from '../../log/format/batch-coder.js';
 import { omittedFrom } from '../../log/format/event-coder.js';
 import { EncodedBatch } from './encoded-batch.js';
-import type { BatchSelection } from '../../log/history/batch-selection.js';
+import { isUnselected, type BatchSelection } from '../../log/history/batch-selection.js';
 import type { SelectiveDecoder } from '../../log/format/selective-decoder.js';
 
 /** How batches are encoded and decoded. */
@@ -56,11 +56,24 @@ export class EncodedSegment {
     return this.#bytes.byteLength + this.#starts.byteLength;
   }
 
-  /** The batch at an index, or undefined if it was removed. */
-  batch(index: number, selection?: BatchSelection): AnyBatch | undefined {
+  /**
+   * The batch at an index, or undefined if it was removed.
+   *
+   * @param skippedMax the number of batches without selected parts that it may leave out, to return a later one
+   */
+  batch(first: number, selection?: BatchSelection, skippedMax = 0): AnyBatch | undefined {
     const { decoder, selective, frozen, guards } = this.#codec;
-    if (this.#starts[index] === this.#starts[index + 1]) return undefined;
-    const batch = (selection && selective?.decode(this.#body(index), selection)) ?? decoder.read(this.#at(index));
+    const starts = this.#starts;
+    if (starts[first] === starts[first + 1]) return undefined;
+    const reader = selection && selective?.readerFor(selection);
+    const last = Math.min(first + skippedMax, starts.length - 2);
+    let index = first;
+    let selected = reader?.read(this.#bytes, starts[index]!, starts[index + 1]!);
+    while (index < last && isUnselected(selected)) {
+      index++;
+      selected = reader!.read(this.#bytes, starts[index]!, starts[index + 1]!);
+    }
+    const batch = selected ?? decoder.read(this.#at(index));
     if (frozen) freezePlain(batch, guards?.readOnlyDates, guards?.version !== 0);
     else if (guards !== undefined) guardBatch(batch, guards);
     return batch;

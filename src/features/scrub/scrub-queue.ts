@@ -8,6 +8,9 @@ const SLICE_MS = 4;
 /** The pause after a slice, as a multiple of its length. The scrub then takes a tenth of the time. */
 const PAUSE_PER_SLICE = 9;
 
+/** The pause after which a suspended scrub looks whether it may go on, in ms. */
+const SUSPENDED_MS = 50;
+
 export interface ScrubTask {
   /** True while an opening or a takeover waits for the task, which then runs at full speed. */
   readonly isAwaited: boolean;
@@ -25,6 +28,9 @@ export class ScrubQueue implements Pacer {
   #busyMs = 0;
   #measuredAt = 0;
   #endPause: (() => void) | undefined;
+  #suspensions = 0;
+  /** True if the running task must not wait any longer. */
+  #isRemoved = false;
 
   add(task: ScrubTask): void {
     this.#waiting.add(task);
@@ -34,6 +40,7 @@ export class ScrubQueue implements Pacer {
   /** Also ends the pause of a running task, so that it drops its rows now. */
   remove(task: ScrubTask): void {
     this.#waiting.delete(task);
+    this.#isRemoved ||= task === this.#current;
     if (task === this.#current || (this.#current === undefined && this.#waiting.size === 0)) this.#endPause?.();
   }
 
@@ -47,9 +54,21 @@ export class ScrubQueue implements Pacer {
     return this.#busyMs >= SLICE_MS;
   }
 
-  pause(): Promise<void> {
+  /** Makes background work wait until the returned function is called, for work that a caller awaits. */
+  suspend(): () => void {
+    this.#suspensions++;
+    return () => void this.#suspensions--;
+  }
+
+  async pause(): Promise<void> {
     const ms = PAUSE_PER_SLICE * this.#busyMs;
     this.#busyMs = 0;
+    await this.#wait(ms);
+    while (this.#suspensions > 0 && this.#current?.isAwaited === false && !this.#isRemoved)
+      await this.#wait(SUSPENDED_MS);
+  }
+
+  #wait(ms: number): Promise<void> {
     const [next] = this.#waiting;
     if ((this.#current ?? next)?.isAwaited === true) return platform.pause();
     return new Promise((resolve) => {
@@ -81,6 +100,7 @@ export class ScrubQueue implements Pacer {
       [this.#current] = this.#waiting;
       if (this.#current === undefined) break;
       this.#waiting.delete(this.#current);
+      this.#isRemoved = false;
       this.resume();
       await this.#current.runNext();
       this.#measure();

@@ -11,8 +11,12 @@ import type { HistoryStamp } from './history-stamp.js';
 export interface BatchReader {
   /** @throws `OffsetCompacted`, `Damaged`, `SchemaIncompatible`, `FormatUnknown` */
   at(offset: number): Steps<AnyBatch>;
-  /** Like `at`, without the cost of a generator. Undefined if `at` would have to read or pause. */
-  find?(offset: number): AnyBatch | undefined;
+  /**
+   * Like `at`, without the cost of a generator. Undefined if `at` would have to read or pause.
+   *
+   * @param last lets it skip a run of batches without selected parts, and return a later one up to this offset
+   */
+  find?(offset: number, last?: number): AnyBatch | undefined;
 }
 
 /** The batches that an index lists under some keys. */

@@ -1,5 +1,5 @@
 import type { Key } from '../../codecs/keys/key.js';
-import type { AnyChange } from '../batch.js';
+import type { AnyBatch, AnyChange } from '../batch.js';
 
 /** Decides by its key whether an update is needed. It gets the new row also as `before`, and must not keep it. */
 export type UpdateFilter = (update: AnyChange) => boolean;
@@ -23,4 +23,9 @@ export interface BatchSelection {
   readonly updateFilters?: ReadonlyMap<string, UpdateFilter> | undefined;
   /** True if `id`, `meta` and the program's `sequences` are not needed. */
   readonly withoutMeta?: boolean | undefined;
+}
+
+/** True if a selective decoder has found nothing in a batch, so that a reader of many batches may leave it out. */
+export function isUnselected(selected: AnyBatch | undefined): boolean {
+  return selected !== undefined && selected.changes.length + selected.events.length === 0;
 }

@@ -1,8 +1,9 @@
 import type { AnyBatch } from '../../log/batch.js';
 import type { BatchSelection } from '../../log/history/batch-selection.js';
 import type { RetainedLog } from '../../log/history/retained-log.js';
+import { runStepsNow } from '../../platform/async/steps.js';
+import { SYNC } from '../../platform/scheduling/pacer.js';
 import type { FoldBatch } from './fold-retry.js';
-import { selectiveReader } from './fold-selection.js';
 
 /** What a build yields: undefined after a unit of work, or the delay before a retry, in ms. */
 export type Step = number | undefined;
@@ -59,8 +60,9 @@ export class BatchBacklog implements Backlog {
 
   *work(): Generator<Step> {
     const to = this.#log.head;
-    const read = selectiveReader(this.#log, this.#selection());
-    const next = () => (this.head < to ? read(this.head + 1) : undefined);
+    const reader = this.#log.reader(SYNC, undefined, this.#selection());
+    const next = (): AnyBatch | undefined =>
+      this.head < to ? (reader.find?.(this.head + 1, to) ?? runStepsNow(reader.at(this.head + 1))) : undefined;
     yield* this.fold(next(), next);
   }
 }

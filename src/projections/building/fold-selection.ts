@@ -1,8 +1,4 @@
-import type { AnyBatch } from '../../log/batch.js';
 import type { BatchSelection } from '../../log/history/batch-selection.js';
-import type { RetainedLog } from '../../log/history/retained-log.js';
-import { runStepsNow } from '../../platform/async/steps.js';
-import { SYNC } from '../../platform/scheduling/pacer.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
 import { inputTablesOf } from './projection-versions.js';
 
@@ -20,10 +16,4 @@ export function selectionOf(group: readonly ProjectionDefinition[], copiesSource
     events: [...new Set(group.flatMap(({ events }) => [...events.keys()]))],
     withoutBefore: tables.filter((table) => !folded.includes(table)),
   };
-}
-
-/** Returns a function that reads the selected parts of a batch synchronously, from memory or the stored log. */
-export function selectiveReader(log: RetainedLog, selection: BatchSelection): (offset: number) => AnyBatch {
-  const reader = log.reader(SYNC, undefined, selection);
-  return (offset) => reader.find?.(offset) ?? runStepsNow(reader.at(offset));
 }

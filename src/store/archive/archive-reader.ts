@@ -34,9 +34,9 @@ export class ArchiveReader implements BatchReader {
     this.#own = selection === undefined ? { entries: new EntryCursor(source, pacer), runs: undefined } : undefined;
   }
 
-  find(offset: number): AnyBatch | undefined {
+  find(offset: number, last?: number): AnyBatch | undefined {
     const { entries, runs } = this.#readAhead;
-    const batch = runs?.find(offset);
+    const batch = runs?.find(offset, last);
     if (batch !== undefined) return batch;
     const entry = entries.find(offset);
     return entry && this.#source.decode(entry, this.#selection);

@@ -1,3 +1,4 @@
+import type { RunDecoder } from '../../features/encoding/stored-batches.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { BatchSelection } from '../../log/history/batch-selection.js';
 import type { EntryRun } from '../../log/stored/entry-run.js';
@@ -24,22 +25,22 @@ export class RunCursor {
   /** The offset after the run. */
   end = NaN;
   /** Decodes the run. It is replaced when the store's decoders change. */
-  #decoding: { readonly decoders: EntryDecoders; readonly decode: (offset: number) => AnyBatch } | undefined;
+  #decoding: { readonly decoders: EntryDecoders; readonly decode: RunDecoder } | undefined;
 
   constructor(source: RunSource, selection: BatchSelection) {
     this.#source = source;
     this.#selection = selection;
   }
 
-  /** A batch, if it is in the run. @throws as `EntryDecoders.decode` */
-  find(offset: number): AnyBatch | undefined {
+  /** As `BatchReader.find`, if the offset is in the run. @throws as `EntryDecoders.decode` */
+  find(offset: number, last = offset): AnyBatch | undefined {
     const run = this.#run;
     if (run === undefined || offset < run.first || offset >= this.end) return undefined;
     const { decoders } = this.#source;
     if (this.#decoding?.decoders !== decoders)
       this.#decoding = { decoders, decode: decoders.decode.forRun(run, this.#selection) };
-    const batch = this.#decoding.decode(offset);
-    this.#source.lastRead = { offset, schema: run.schema, sequences: batch.sequences };
+    const batch = this.#decoding.decode(offset, Math.min(last, this.end - 1));
+    this.#source.lastRead = { offset: batch.offset, schema: run.schema, sequences: batch.sequences };
     return batch;
   }
 

@@ -23,18 +23,18 @@ export interface StoredBatches {
 
 /** Reads stored batches under the current schema, with read-ahead for sequential access. It keeps no file open. */
 export interface StoredCursor {
-  /** Returns a batch from the read-ahead buffer; undefined if it is not there, or it is time to yield. */
-  find(offset: number): AnyBatch | undefined;
+  /** As `BatchReader.find`: undefined if the batch was not read ahead, or it is time to yield. */
+  find(offset: number, last?: number): AnyBatch | undefined;
   load(offset: number): Promise<AnyBatch>;
 }
 
-/** Reads the batches from the first one to `last`. */
+/** Reads the batches from the first one to `last`. With a selection, it may leave out those that have nothing of it. */
 export function readUpTo(stored: StoredBatches, last: number, selection?: BatchSelection): BatchSequence {
   const cursor = stored.cursor(selection);
   let next = 1;
   const takeReady = (): AnyBatch | undefined => {
-    const batch = next <= last ? cursor.find(next) : undefined;
-    if (batch !== undefined) next++;
+    const batch = next <= last ? cursor.find(next, last) : undefined;
+    if (batch !== undefined) next = batch.offset + 1;
     return batch;
   };
   return {

@@ -224,6 +224,8 @@ describe('attempts that raise a count to three', { timeout: 60_000 }, () => {
   it('start their counts again after a clean stop, also those that still waited', async () => {
     const scenario = await afterThreeCrashes();
     void scenario.leader!.close();
+    // The timers of the closing node must begin in the virtual time.
+    await scenario.cluster.run(500);
     await scenario.until(() => scenario.attempts('c1') === 4);
     const begun = scenario.begun.slice(-3);
     expect([begun.map(({ id }) => id), scenario.errors]).toEqual([['a1', 'b1', 'c1'], []]);

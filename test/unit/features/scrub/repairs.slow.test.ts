@@ -148,6 +148,8 @@ describe('a log of more than 100,000 batches', () => {
   it('is repaired at the opening if the text has changed', async () => {
     const { store, total, reasons } = await open([reworded(gross)]);
     expect([total(), reasons, store.head]).toEqual([360, ['ProjectionRepaired'], 100_002]);
+    // Without any input since a repair, an opening would wait for the scrub.
+    await store.transact((tx) => tx.orders.insert({ ...tx.orders.first()!, id: 1000 }));
     await store.close();
     expect((await open([reworded(gross)])).state()).toBe('pending');
   });
