@@ -173,7 +173,7 @@ export const pipelines = feature({
                 );
               }
             };
-            const { reason } = attempt(() => world.writer.with(body));
+            const { reason } = attempt(() => world.writer.with(body as never));
             expectTrue('a body cannot read its own events', reason !== 'ReadAfterWrite', reason);
           },
         }),

@@ -9,8 +9,8 @@ import {
   readAt,
   schedule,
   table,
+  type Fold,
   type MemoirError,
-  type Transaction,
 } from 'memoir';
 import { commandOn } from 'memoir/commands';
 import { fileLog } from 'memoir/log/file';
@@ -118,7 +118,7 @@ it('does not let an erasure fold a projection again without the newer events', a
   const personal = { table: 'users', key: 'user', fields: { name: 'erased' }, from: { name: 'name' } } as const;
   const Paid = event(t.strict({ user: t.string, name: t.string, sum: t.number }), { personal });
   const totals = table(t.strict({ id: t.number, sum: t.number }), { primaryKey: 'id' });
-  const add = (tx: Transaction<{ totals: typeof totals }>, { data }: { data: { sum: number } }) =>
+  const add = (tx: Fold<{ totals: typeof totals }, Record<never, never>>, { data }: { data: { sum: number } }) =>
     void tx.totals.put({ id: 1, sum: (tx.totals.get(1)?.sum ?? 0) + data.sum });
   const open = (refunds: boolean) => {
     const events = { Paid, ...(refunds && { Refunded: Paid }) } as Record<'Paid' | 'Refunded', typeof Paid>;

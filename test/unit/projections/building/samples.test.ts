@@ -42,7 +42,7 @@ async function filledFolder(type: (i: number) => keyof typeof events = () => 'Co
   return log;
 }
 
-/** `project` builds only what has left memory. It leaves the rest to the running projection, which checks each batch. */
+/** `project` builds only what has left memory. The running projection folds the rest, and checks each batch. */
 async function withShortWindow(log: Awaited<ReturnType<typeof filledFolder>>) {
   const store = await openStore({ events, log, keep: { batches: 1 }, retain: 'all' });
   onTestFinished(() => store.close());
