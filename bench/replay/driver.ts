@@ -8,11 +8,12 @@ import { EMMETT, SQLITE, UPSERTS } from '../harness/peer-titles.js';
 import type { Times } from '../harness/warm-up.js';
 import { rebuildWithEmmett, writeEmmett } from '../peers/adapters/emmett.js';
 import { rebuildWithUpserts } from '../peers/adapters/sqlite-upserts.js';
-import { replayMemoir, writeMemoir } from './memoir.js';
+import { replayFolder, replayMemory, writeMemoir } from './memoir.js';
 import { expectedRevenue, transactionOf, type Replayed } from './shop.js';
 import { replaySqlite, REVENUE, writeSqlite } from './sqlite.js';
 
-const { part, peer, rows: transactions } = JSON.parse(process.argv[2]!) as Order & { readonly peer: string };
+const order = JSON.parse(process.argv[2]!) as Order & { readonly peer: string; readonly isPipeline: boolean };
+const { part, peer, isPipeline, rows: transactions } = order;
 const dir = join(process.env[FOLDER]!, 'shop');
 const file = `${dir}.db`;
 const emmettFile = `${dir}-emmett.db`;
@@ -31,7 +32,8 @@ function replayWithPeer(): Replayed | Promise<Replayed> {
   if (peer === SQLITE) return replaySqlite(file);
   if (peer === UPSERTS) return rebuildWithUpserts(file, REVENUE);
   if (peer === EMMETT) return rebuildWithEmmett(emmettFile, transactions, REVENUE);
-  return replayMemoir(dir, modeOf(peer));
+  if (part === 'memory') return replayMemory(transactions, modeOf(peer), isPipeline);
+  return replayFolder(dir, modeOf(peer), isPipeline);
 }
 
 async function replay(): Promise<Times> {

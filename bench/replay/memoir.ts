@@ -1,4 +1,7 @@
-import { openStore, projection, table, type Fold } from 'memoir';
+import { setTimeout } from 'node:timers/promises';
+
+import { createStore, openStore, projection, table, type Fold, type StoreWith } from 'memoir';
+import { pipeline, scanBy } from 'memoir/folds';
 import { fileLog } from 'memoir/log/file';
 import * as z from 'zod';
 
@@ -34,28 +37,33 @@ const counters = projection({
   on: { Placed: count, ItemAdded: count, Paid: count, Shipped: count, Delivered: count, Refunded: count },
 });
 
-const revenue = projection({
+const revenue = {
   name: 'revenue',
   events: { Paid: events.Paid, Refunded: events.Refunded },
   tables: { revenue: table(Revenue, { primaryKey: 'customer', indexes: { byNet: ['net'] } }) },
+} as const;
+
+const asFolds = projection({
+  ...revenue,
   on: {
     Paid: (tx, event) => void tx.revenue.put(withPayment(tx.revenue.get(event.data.customer), event)),
     Refunded: (tx, event) => void tx.revenue.put(withPayment(tx.revenue.get(event.data.customer), event)),
   },
 });
 
-function open(dir: string, mode: Mode) {
-  return openStore({
-    tables: { orders },
-    events,
-    projections: [counters],
-    log: fileLog({ dir }),
-    mode,
-  });
-}
+const asPipeline = pipeline({
+  ...revenue,
+  pipe: ({ events: payments, saved }) => payments.pipe(scanBy(saved.revenue, ({ data }) => data.customer, withPayment)),
+});
 
-export async function writeMemoir(dir: string, transactions: number): Promise<void> {
-  await using store = await open(dir, 'production');
+const definitions = { tables: { orders }, events, projections: [counters] } as const;
+
+const open = (dir: string, mode: Mode) => openStore({ ...definitions, log: fileLog({ dir }), mode });
+const create = (mode: Mode) => createStore({ ...definitions, mode });
+
+type Shop = StoreWith<typeof definitions.tables & typeof counted, typeof events>;
+
+async function fill(store: Shop, transactions: number): Promise<void> {
   await store.transact((tx) => {
     for (let n = 0; n < ORDERS; n++) tx.orders.insert(orderOf(n));
   });
@@ -73,11 +81,36 @@ export async function writeMemoir(dir: string, transactions: number): Promise<vo
     }
   };
   await Promise.all(Array.from({ length: IN_FLIGHT }, client));
+}
+
+export async function writeMemoir(dir: string, transactions: number): Promise<void> {
+  await using store = await open(dir, 'production');
+  await fill(store, transactions);
   await store.saveSnapshot();
 }
 
-export async function replayMemoir(dir: string, mode: Mode): Promise<Replayed> {
+export async function replayFolder(dir: string, mode: Mode, isPipeline: boolean): Promise<Replayed> {
   await using store = await open(dir, mode);
+  return await replay(store, isPipeline);
+}
+
+export async function replayMemory(transactions: number, mode: Mode, isPipeline: boolean): Promise<Replayed> {
+  using store = create(mode);
+  await fill(store, transactions);
+  await untilIdle();
+  return await replay(store, isPipeline);
+}
+
+/** A store encodes its older batches in the background. */
+async function untilIdle(): Promise<void> {
+  for (;;) {
+    const before = performance.eventLoopUtilization();
+    await setTimeout(50);
+    if (performance.eventLoopUtilization(before).utilization < 0.3) return;
+  }
+}
+
+async function replay(store: Shop, isPipeline: boolean): Promise<Replayed> {
   // Sort the store's own indexes now, which it would otherwise do during the build.
   store.read((db) => [
     db.orders.first(),
@@ -86,7 +119,7 @@ export async function replayMemoir(dir: string, mode: Mode): Promise<Replayed> {
     db.activity.first(),
   ]);
   const begin = performance.now();
-  const built = await store.project(revenue);
+  const built = await store.project(isPipeline ? asPipeline : asFolds);
   built.read((db) => [db.revenue.first(), db.revenue.first('byNet')]);
   return { ms: performance.now() - begin, rows: built.read((db) => [...db.revenue.scan('byNet')]) };
 }

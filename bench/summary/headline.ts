@@ -34,7 +34,9 @@ export function headline(groups: Summary['groups']): string {
       row('derived from TPC-C (unaudited), synced, 32 in flight', (peer) => rate(tpcc('rate32', peer))),
       row('its resident memory', (peer) => mebibytes(tpcc('rss', peer))),
       row('its stored bytes per transaction', (peer) => rough(tpcc('bytes', peer))),
-      row("replay a shop's transactions into a projection", (peer) => rate(of('replay').median('perSecond', { peer }))),
+      row("replay a shop's transactions into a projection", (peer) =>
+        rate(of('replay').median('perSecond', { part: 'folder', isPipeline: false, peer })),
+      ),
       row(`open ${count(FULL.rows)} rows after a kill`, (peer) =>
         duration(of('restart').median('ms', { part: 'killed', peer })),
       ),

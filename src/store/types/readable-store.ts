@@ -54,8 +54,8 @@ export interface ProjectOptions {
   /**
    * How much history the projection keeps. A build from the log computes that history, back to the store's
    * `retainedFrom`, or on a shared log to the oldest batch in memory, unless a projection that it reads was rebuilt or
-   * erased. Default: the store's `keep`, or else a window of 100,000 batches; if the log has outgrown the store's
-   * `keep`, only from the end of the build on.
+   * erased. By default, the history begins at the end of the build, and is limited by the store's `keep`, or else to
+   * 100,000 batches.
    */
   readonly keep?: Keep;
   /**

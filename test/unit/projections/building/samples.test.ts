@@ -4,7 +4,7 @@ import { createStore, openStore, projection, readAt, table, timeline, type Memoi
 import { pipeline, put } from 'memoir/folds';
 import { fileLog } from 'memoir/log/file';
 import * as rx from 'rxjs';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it } from 'vitest';
 
 import { idle } from '../../../support/async/background-work.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
@@ -42,18 +42,11 @@ async function filledFolder(type: (i: number) => keyof typeof events = () => 'Co
   return log;
 }
 
-/** `project` builds only what has left memory. The running projection folds the rest, and checks each batch. */
-async function withShortWindow(log: Awaited<ReturnType<typeof filledFolder>>) {
-  const store = await openStore({ events, log, keep: { batches: 1 }, retain: 'all' });
-  onTestFinished(() => store.close());
-  return store;
-}
-
 describe.each([300, 509, 510])('state in an operator that only input %i shows', (input) => {
   const projections = [withStateAt(input)] as const;
 
   it('gives the rows of RxJS in the background, or stops the projection', async () => {
-    const store = await withShortWindow(await filledFolder());
+    const store = filledStore();
     const building = store.project(projections[0]);
     const outcome = await building.then(
       (built) => built.now().found.get(input)?.previous,
@@ -86,12 +79,12 @@ describe('a row in a build', () => {
   const withGetter = Object.defineProperty({ n: 0 }, 'previous', { get: () => 1, enumerable: true });
 
   it.each([128, 509])('must not have a getter in the sample %i', async (input) => {
-    const store = await withShortWindow(await filledFolder());
+    const store = filledStore();
     await expect(store.project(writing(input, withGetter), NO_RETRY)).rejects.toThrow('is an accessor');
   });
 
   it('is validated outside the samples, too', async () => {
-    const store = await withShortWindow(await filledFolder());
+    const store = filledStore();
     const building = store.project(writing(300, { n: 300, previous: 'none' }), NO_RETRY);
     await expect(building).rejects.toMatchObject({ code: 'ProjectionFailed', offset: 300 });
   });
@@ -107,7 +100,7 @@ describe('batches without input', () => {
   const expected = [1, 1024, 2047, 3070, 4093, 5116, 6139].map((n) => ({ n, previous: n }));
 
   it('are skipped in a folder', async () => {
-    const store = await withShortWindow(await filledFolder(typeOf, BATCHES));
+    await using store = await openStore({ events, log: await filledFolder(typeOf, BATCHES) });
     using built = await store.project(offsets);
     expect([built.head, [...built.now().found.scan()]]).toEqual([BATCHES, expected]);
   });

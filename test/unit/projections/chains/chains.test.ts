@@ -164,7 +164,7 @@ describe('a source whose rows the log does not reproduce', () => {
   it('is folded with its current definition if that has changed without its version', async () => {
     const { open, warnings } = await auction([prices()]);
     const store = await open([wealth(), prices(1, { factor: 2 })], { scrub: false });
-    const report = await store.project(bids());
+    const report = await store.project(bids(), { keep: 'all' });
     expect(report.now().bids.get('lamp')?.n).toBe(64);
     await report.waitFor((await store.transact((tx) => tx.emit('Bid', offer(2)))).offset);
     // Later bids see the stored price.

@@ -34,6 +34,7 @@ it.each(['development', 'production'] as const)('scanBy lets a step change its r
           ),
         ),
     }),
+    { keep: 'all' },
   );
   expect(report.now().totals.last('bySum')).toEqual({ user: 'a', sum: 10, parts: [1, 9] });
   expect((await report.asOf(1)).totals.get('a')).toEqual({ user: 'a', sum: 1, parts: [1] });

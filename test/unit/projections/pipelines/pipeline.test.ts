@@ -212,7 +212,7 @@ describe('a pipeline subscribes again', () => {
   ])('after an erasure that %s', async (_, batches) => {
     const { store, pay } = paymentStore({ keep: { batches }, events: personalEvents });
     const { definition, subscriptions } = counted(remembering);
-    const totals = await store.project(definition);
+    const totals = await store.project(definition, { keep: 'all' });
     store.transact((tx) => tx.users.put({ id: 'u1', city: 'Lovelace' }));
     for (let i = 0; i < 20; i++) await totals.waitFor(pay('Lovelace', 1));
     const eraseIn = [{ place: 'projection:totals', by: 'user' }];
@@ -229,7 +229,7 @@ describe('a pipeline subscribes again', () => {
     const empty = await store.snapshot().toBytes();
     pay('ada', 5);
     const { definition, subscriptions } = counted(seeded);
-    const totals = await store.project(definition);
+    const totals = await store.project(definition, { keep: 'all' });
     await store.restore(empty);
     await totals.waitFor(pay('ada', 1));
     expect([totals.now().totals.get('ada')?.sum, subscriptions]).toEqual([1, { started: 4, open: 1 }]);
@@ -238,7 +238,7 @@ describe('a pipeline subscribes again', () => {
   it('for a replay', async () => {
     const { store, pay } = paymentStore();
     for (const sum of [1, 2, 4]) pay('ada', sum);
-    const totals = await store.project(totalsOf(seeded));
+    const totals = await store.project(totalsOf(seeded), { keep: 'all' });
     await totals.replay(2);
     await totals.waitFor(3);
     expect(totals.now().totals.get('ada')?.sum).toBe(7);
@@ -247,7 +247,10 @@ describe('a pipeline subscribes again', () => {
   it('without feeding operators that outlive their subscription', async () => {
     const { store, pay } = paymentStore();
     for (const sum of [1, 2]) pay('ada', sum);
-    const totals = await store.project(totalsOf((input) => keyed(input).pipe(shareReplay(1))));
+    const totals = await store.project(
+      totalsOf((input) => keyed(input).pipe(shareReplay(1))),
+      { keep: 'all' },
+    );
     expect(totals.check({ report: true })).toEqual({});
   });
 

@@ -110,7 +110,7 @@ describe('in production, state that shows only after 1,000 inputs', () => {
     for (const user of ['bob', 'cy']) made.pay(user, ...Array.from({ length: 500 }, () => 0));
     for (let i = 0; i < otherBatches; i++) made.store.transact(() => {}, { evenEmpty: true });
     made.pay('ada', 5);
-    return { ...made, report: await made.store.project(totals) };
+    return { ...made, report: await made.store.project(totals, { keep: 'all' }) };
   }
 
   it('gives the right rows while the subscription lasts, and stops the pipeline after a replay', async () => {

@@ -22,8 +22,8 @@ it('computes the history that keep asks for, beyond the window of the store', as
   expect([await centsAt(1, { keep: 'all' }), await centsAt(new Date(7), { keep: 'all' })]).toEqual([1, 7]);
   expect(await centsAt(30, { keep: { batches: 20 } })).toBe(30);
   expect(await centsAt(35, { keep: { ageMs: 20 } })).toBe(35);
-  await expect(centsAt(29, { keep: { batches: 20 } })).rejects.toThrow('with a larger `keep`');
-  await expect(centsAt(new Date(49), {})).rejects.toThrow('with a larger `keep`');
+  await expect(centsAt(29, { keep: { batches: 20 } })).rejects.toThrow('with a `keep` that is large enough');
+  await expect(centsAt(new Date(49), {})).rejects.toThrow('with a `keep` that is large enough');
 });
 
 it('reaches back over the window of a shared log, and names readAt for earlier states', async () => {

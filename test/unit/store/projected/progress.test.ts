@@ -52,7 +52,7 @@ async function started(kind: keyof typeof KINDS, parkedMax?: number) {
   store.transact((tx) => tx.users.put({ id: 'ada', city: 'York' }), { at: day(1) });
   pay('ada', 2);
   const retries = kind === 'fold' && { retry: { times: 0 }, ...(parkedMax && { parkedMax }) };
-  const report = await store.project(KINDS[kind], { batches: 1, ...retries });
+  const report = await store.project(KINDS[kind], { batches: 1, keep: 'all', ...retries });
   const inner = await report.project(copies);
   const stop = async (): Promise<void> => {
     pay('nobody', 10);
