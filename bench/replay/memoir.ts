@@ -61,9 +61,9 @@ const definitions = { tables: { orders }, events, projections: [counters] } as c
 const open = (dir: string, mode: Mode) => openStore({ ...definitions, log: fileLog({ dir }), mode });
 const create = (mode: Mode) => createStore({ ...definitions, mode });
 
-type Shop = StoreWith<typeof definitions.tables & typeof counted, typeof events>;
+type Shop = ReturnType<typeof create> | Awaited<ReturnType<typeof open>>;
 
-async function fill(store: Shop, transactions: number): Promise<void> {
+async function fill(store: StoreWith<typeof definitions.tables, typeof events>, transactions: number): Promise<void> {
   await store.transact((tx) => {
     for (let n = 0; n < ORDERS; n++) tx.orders.insert(orderOf(n));
   });

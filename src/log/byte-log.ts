@@ -75,6 +75,8 @@ export interface ReadableLog {
   /** The newest entry; 0 if there has been none. */
   readonly head: number;
   readonly shelf: ReadableSnapshotStore;
+  /** True if the next writer continues the log in a newer format, which older versions of memoir refuse. */
+  readonly hasOlderFormat?: boolean | undefined;
   /** The entries between two offsets, inclusive. @throws `OffsetCompacted`, `OffsetInFuture`, `Damaged` */
   read(from: number, to?: number): AsyncIterable<LogEntry>;
   /**

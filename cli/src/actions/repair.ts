@@ -39,7 +39,10 @@ export async function runRepair(
     terminal.warn(`memoir: the positions of named consumers were damaged: they ${outcome}`);
   }
   if (json) return;
-  const range = rangeText(after);
+  for (const { file, fault, dependents } of before.files)
+    if (dependents !== undefined) terminal.warn(`memoir: ${file} ${fault!.message}`);
+  const isOnlyState = after.head > 0 && after.floor > after.head;
+  const range = isOnlyState ? `the state after batch ${after.head}, but no batches` : rangeText(after);
   const isUnchanged = before.isWhole && dropped.length === 0;
   await terminal.write(isUnchanged ? `nothing to repair: ${range}\n` : `kept ${range}${moved}\n`);
 }

@@ -23,7 +23,7 @@ export interface ChangeSink {
   addDeletion(table: string, key: Row): void;
 }
 
-interface TablePlan extends RowKeyCoder {
+interface TablePlan extends Omit<RowKeyCoder, 'length'> {
   readonly name: string;
   readonly read: RowReader;
   /** For the buffer of the last change. Consecutive entries mostly share one. */

@@ -1,7 +1,7 @@
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import type { Steps } from '../../platform/async/steps.js';
 import type { LogEntry, WrittenSchema } from '../byte-log.js';
-import type { EntryRun } from './entry-run.js';
+import type { EntryRun, RowFilter } from './entry-run.js';
 
 /** Computes the keys under which an index lists entries. A key is a 32-bit hash. */
 export interface KeySource {
@@ -9,6 +9,8 @@ export interface KeySource {
   readonly id: string;
   /** @param addTable receives the table keys, if the source computes them in addition to other keys */
   collect(entry: LogEntry, add: (key: number) => void, addTable: (key: number) => void): void;
+  /** As `collect`, with all keys for `add`. Returns false, and adds none, unless the store has the batch in memory. */
+  collectFromMemory?(entry: Omit<LogEntry, 'body'>, add: (key: number) => void): boolean;
 }
 
 /** What a log needs from a store to index its entries. */
@@ -51,7 +53,7 @@ export interface IndexedLog {
   /** The entries from an offset on: at least one, and none after `to`. @throws `OffsetCompacted`, `Damaged` */
   entries(from: number, to: number): readonly LogEntry[];
   /** Like `entries`, without an object for each. */
-  run(from: number, to: number): EntryRun;
+  run(from: number, to: number, filter?: RowFilter): EntryRun;
   /**
    * The ascending offsets of the entries that have one of the keys. Keys are hashes, so false positives are possible.
    * Unindexed entries are indexed first. If an index lacks this kind of key, all its entries are returned.
@@ -63,9 +65,11 @@ export interface IndexedLog {
   snapshot(offset: number): Uint8Array;
   /** The approximate size of the entries from an offset to the head, in bytes. */
   bytesFrom(offset: number): number;
-  /** The size of the indexes in memory. */
+  /** Like `bytesFrom`, for the entries as they were appended, which a folder may store in fewer bytes. */
+  originalBytesFrom?(offset: number): number;
+  /** The size of the indexes in memory, and of the rows that are kept for packed entries. */
   readonly memoryBytes: number;
-  /** Drops the parts of the indexes that were read from files. */
+  /** Drops those rows, and the parts of the indexes that were read from files. */
   releaseMemory(): void;
 }
 

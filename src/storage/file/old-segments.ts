@@ -49,8 +49,8 @@ export class OldSegments {
     this.#indexes?.begin();
   }
 
-  onAppend(): void {
-    this.#indexes?.onAppend();
+  onAppend(bodies: readonly Uint8Array[]): void {
+    this.#indexes?.onAppend(bodies);
   }
 
   /** Records "retain everything" in new segments, and in the oldest one, so that the record needs no append. */
@@ -61,7 +61,7 @@ export class OldSegments {
     if (oldest === undefined || oldest.header.isKept || oldest.header.format === '1') return;
     await this.#exclusively(async () => {
       const header = encodeSegmentHeader({ ...oldest.header, isKept: true });
-      await this.#list.replace(async () => [await copySegment(host.disk, dir, oldest, header), ...others]);
+      await this.#list.replace(async () => [await copySegment(host, dir, oldest, header), ...others]);
       await removeIndexes(host.disk, dir, others);
     }).catch((cause: unknown) => {
       throw refusedError(`cannot write ${dir}/${oldest.name} again, to record that the log retains everything`, cause);

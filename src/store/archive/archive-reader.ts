@@ -46,8 +46,9 @@ export class ArchiveReader implements BatchReader {
     const found = this.find(offset);
     if (found !== undefined) return found;
     const { entries, runs } = this.#readAhead;
-    if (offset === runs?.end || offset === entries.end) runs?.read(offset);
-    else runs?.clear();
+    // Only `entries` can read ahead backwards.
+    if (offset === entries.first - 1 || offset === (runs?.first ?? NaN) - 1) runs?.clear();
+    else runs?.read(offset);
     return runs?.find(offset) ?? this.#source.decode(yield* entries.at(offset), this.#selection);
   }
 

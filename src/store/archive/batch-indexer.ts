@@ -12,11 +12,10 @@ export function batchIndexer(
   decoders: () => EntryDecoders,
   mayBeErased: (offset: number) => boolean,
 ): Indexer {
-  /** Reuse the decoded batch in memory if it matches the stored entry. Otherwise decode the entry. */
-  const asWritten = (entry: LogEntry): AnyBatch => {
-    const isSame = !mayBeErased(entry.offset) && decoders().schemaOf(entry.schema).isCurrent;
-    return (isSame ? log.find(entry.offset) : undefined) ?? decoders().decodeAsWritten(entry);
-  };
+  /** The batch in memory, if it matches the stored entry. */
+  const inMemory = ({ offset, schema }: Omit<LogEntry, 'body'>): AnyBatch | undefined =>
+    !mayBeErased(offset) && decoders().schemaOf(schema).isCurrent ? log.find(offset) : undefined;
+  const asWritten = (entry: LogEntry): AnyBatch => inMemory(entry) ?? decoders().decodeAsWritten(entry);
   return {
     written: {
       id: '',
@@ -24,6 +23,13 @@ export function batchIndexer(
         const batch = asWritten(entry);
         collectKeys(batch, add);
         collectTableKeys(batch, addTable);
+      },
+      collectFromMemory(entry, add) {
+        const batch = inMemory(entry);
+        if (batch === undefined) return false;
+        collectKeys(batch, add);
+        collectTableKeys(batch, add);
+        return true;
       },
     },
     tables: { id: 'tables-1', collect: (entry, add) => collectTableKeys(asWritten(entry), add) },

@@ -32,6 +32,11 @@ export class RunCursor {
     this.#selection = selection;
   }
 
+  /** The offset of the run's first entry; NaN if there is none. */
+  get first(): number {
+    return this.#run?.first ?? NaN;
+  }
+
   /** As `BatchReader.find`, if the offset is in the run. @throws as `EntryDecoders.decode` */
   find(offset: number, last = offset): AnyBatch | undefined {
     const run = this.#run;
@@ -46,11 +51,13 @@ export class RunCursor {
 
   /** Reads the run that begins at an offset. There is none after any fault, or if the log is not a folder. */
   read(from: number): void {
-    const { indexed, log } = this.#source;
+    const { indexed, log, decoders } = this.#source;
     const count = from === this.end ? nextCount(this.#run!) : 1;
     this.clear();
     try {
-      this.#run = indexed?.run(from, Math.min(log.head, from + count - 1));
+      this.#run = indexed?.run(from, Math.min(log.head, from + count - 1), (schema) =>
+        decoders.decode.neededRows(schema, this.#selection),
+      );
     } catch {
       // The caller repeats the read with an `EntryCursor`, which reports a fault that remains.
     }

@@ -18,7 +18,7 @@ export function adviceForEarlierStates({ name, from }: ProjectionDefinition): st
     'the option `projections` of `readAt` or `timeline` on the store that it follows';
   if (from === 'rows') return advice;
   const other =
-    'Or call `project` with a `keep` that is large enough, and no `snapshot`: that reaches back to `retainedFrom`, or on a shared ' +
-    'log to the oldest batch in memory';
+    'Or call `project` with a `keep` that is large enough, and no `snapshot`: that reaches back to ' +
+    '`retainedFrom`, or on a shared log to the oldest batch in memory';
   return `${advice}. ${other}`;
 }

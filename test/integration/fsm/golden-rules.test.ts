@@ -14,7 +14,9 @@ import { lastOldOffset, oldCluster, upgradeThrough } from '../../support/state-m
 import { tableIn } from '../../support/state-machines/untyped-reads.js';
 
 /** The commands that the current rules reject. */
-const REFUSED = ['undefinedInPatch', 'freezeRows', 'readOnlyDates', 'requireStableRows', 'requireFreshProjections'];
+const REFUSED = ['undefinedInPatch', 'freezeRows', 'readOnlyDates', 'requireStableRows'];
+/** Under version 1, a body cannot read its own events in a projection either. */
+const REFUSED_BY_VERSION_1 = [...REFUSED, 'requireFreshProjections'];
 
 const [plainMachine] = golden.machines;
 const mixedNode = golden.nodes.find(({ options }) => options.edition === 2027)!;
@@ -24,7 +26,7 @@ function machine(options: object = {}) {
   const fsm = createFsm({ ...program(), lineage: 'golden', onError: () => undefined, ...options });
   const propose = (data: Uint8Array) => fsm.apply({ index: fsm.appliedIndex + 1, term: 1, data });
   const run = (name: string) => propose(fsm.encode(name as 'fill', null)).status;
-  return { fsm, propose, run, rejected: () => REFUSED.filter((name) => run(name) === 'rejected') };
+  return { fsm, propose, run, rejected: () => REFUSED_BY_VERSION_1.filter((name) => run(name) === 'rejected') };
 }
 
 describe('a machine with entries of 0.12', () => {
@@ -109,11 +111,11 @@ describe('a machine with entries of 0.12', () => {
   });
 
   it.each([
-    [4, switched],
-    [7, switchedAgain],
+    [4, switched, REFUSED_BY_VERSION_1],
+    [7, switchedAgain, REFUSED],
   ])(
     'replays the stored switch to entries of format %i, and restores the snapshot after it',
-    async (format, stored) => {
+    async (format, stored, refused) => {
       const [replayed, restored] = [machine(), machine()];
       replayed.fsm.applyBatch(decoded(stored.entries));
       await restored.fsm.restore(Buffer.from(stored.snapshot, 'base64'));
@@ -121,7 +123,7 @@ describe('a machine with entries of 0.12', () => {
         expect([fsm.stateHash(), formatOf(fsm.encode('fill', null)), rejected()]).toEqual([
           stored.stateHash,
           format,
-          REFUSED,
+          refused,
         ]);
     },
   );

@@ -97,8 +97,8 @@ describe('inspect', () => {
     const summary = await log.inspect();
     expect(summary).toMatchObject({ floor: 1, head: 2, isClean: false, writer: { pid: process.pid, isRunning: true } });
     expect(summary.files.map(({ kind, offset, format }) => [kind, offset, format])).toEqual([
-      ['segment', 1, '2'],
-      ['segment', 2, '2'],
+      ['segment', 1, '10'],
+      ['segment', 2, '10'],
     ]);
     const definitions = storedDefinitions(summary.files.map(({ schema }) => schema!));
     const reader = await openStore({ ...definitions, log, readOnly: true });

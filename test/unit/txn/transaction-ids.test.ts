@@ -135,7 +135,7 @@ describe('an id set by the caller', () => {
     expect(await repeat(again, 'mine')).toEqual(withoutChanges);
   });
 
-  it('is assumed for all batches of format 1, and new batches use format 2', async () => {
+  it('is assumed for all batches of format 1, and new batches use a newer format', async () => {
     cpSync(join(root, 'test/compatibility/golden/format-1/avro'), dir, { recursive: true });
     const openOld = () => openStore({ tables: goldenTables, log: fileLog({ dir }) });
     const store = await openOld();
@@ -146,7 +146,7 @@ describe('an id set by the caller', () => {
     expect(kinds).toEqual([...Array.from({ length: 5 }), true]);
     const formats = readdirSync(dir)
       .filter((name) => name.startsWith('log-'))
-      .map((name) => /memoir\.format.(\d)/.exec(readFileSync(join(dir, name), 'latin1'))?.[1]);
-    expect(formats).toEqual(['1', '2']);
+      .map((name) => /memoir\.format.(\d+)/.exec(readFileSync(join(dir, name), 'latin1'))?.[1]);
+    expect(formats).toEqual(['1', '10']);
   });
 });

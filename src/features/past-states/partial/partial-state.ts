@@ -314,7 +314,7 @@ function* rowAt(
     if (found === undefined) return undefined;
     // Check that the range is still retained: the index silently omits batches that were removed meanwhile.
     retained.checkBatch(from, pacer);
-    const batches = retained.reader(pacer, found.reader);
+    const batches = retained.reader(pacer, found.reader, { tables: [table.name], events: [], key });
     for (const candidate of found.offsets) {
       const change = changeIn(yield* batches.at(candidate), table, key);
       if (change === undefined) continue;

@@ -64,6 +64,7 @@ export async function logUntil(
       head,
       erasure,
       retention,
+      hasOlderFormat: log.hasOlderFormat,
       read: (from, to = head) => log.read(from, Math.min(to, head)),
       ...(kept !== undefined && { newestSchema: () => Promise.resolve(kept) }),
       shelf: { list: () => Promise.resolve(snapshots), open: async (offset) => earlier ?? log.shelf.open(offset) },

@@ -151,7 +151,7 @@ async function copyNew(
   const isNewVerdict = origin.divergedAt !== undefined && record.divergedAt === undefined;
   if (log.head !== record.head || origin.lineage !== record.lineage || isNewVerdict)
     await writeBackupRecord(disk, dir, { ...record, ...origin });
-  const writer = new CopyWriter(settings.host, dir, end);
+  const writer = new CopyWriter(settings.host, dir, end, { hasOlderFormat: log.hasOlderFormat });
   await copyEntries(settings, log, writer, end.last.offset + 1);
   await writer.flush();
   if (!equalBytes(encodePositions(positions), encodePositions(await writer.positions.load())))

@@ -1,4 +1,4 @@
-import { DIGEST_BYTES } from '../../../log/format/frame.js';
+import { DIGEST_BYTES } from '../../../log/format/digest.js';
 import { lineageOfCopy } from '../../../log/lineage.js';
 import { skippedField, type Skipped } from '../../../log/history/skipped.js';
 import { writeAtomically } from '../files/atomic-write.js';
@@ -59,7 +59,8 @@ export async function fillFolder(settings: FolderCopySettings, from: FrozenLog, 
   const last = entryBefore(host, floor);
   await writeAtomically(disk, dir, UNFINISHED, []);
   await writeShutdownMarker(disk, dir, { ...last, lineage, isReset: floor > 1 });
-  const writer = new CopyWriter(host, dir, { lineage, floor, last, hasMarker: true }, erasure);
+  const { hasOlderFormat } = from.log;
+  const writer = new CopyWriter(host, dir, { lineage, floor, last, hasMarker: true }, { erasure, hasOlderFormat });
   await copyContents(settings, from, writer);
   await writer.flush();
   await writeSetReleases(disk, dir, from.releases);

@@ -3,7 +3,7 @@ import { realpathSync, watch } from 'node:fs';
 import { performance } from 'node:perf_hooks';
 import { setImmediate, setTimeout as delay } from 'node:timers/promises';
 
-import { DIGEST_BYTES } from '../../../log/format/frame.js';
+import { DIGEST_BYTES } from '../../../log/format/digest.js';
 import type { Disk } from './disk.js';
 import type { Host } from './host.js';
 import { nodeDisk } from './node-disk.js';

@@ -160,6 +160,8 @@ export async function repairLocked(
     lineage: lineageOfCopy(host.token()),
     isReset,
   });
+  for (const { segment, rewritten } of segments)
+    if (rewritten !== undefined) await writeAtomically(disk, dir, segment.name, rewritten);
   const aside = asideFolder(dir, host.token());
   if (dropped.length > 0) await disk.makeDir(aside);
   for (const name of dropped) {

@@ -9,9 +9,9 @@ import { parseDigest } from '../segments/segment-header.js';
 import type { Segment } from '../segments/segment.js';
 
 // A valid range is a sequence of segments, each of which continues the previous one by its header and hash chain. A
-// fault ends a range, and another may begin after it. A log can continue from such a later range if a snapshot holds
-// the state before it or within it, or from a snapshot alone. Of all ranges, the one that reaches the newest entry is
-// kept.
+// fault ends a range, and another may begin after it, also in the same segment. A log can continue from such a later
+// range if a snapshot holds the state before it or within it, or from a snapshot alone. Of all ranges, the one that
+// reaches the newest entry is kept.
 
 /** A part of a log that it can continue from. */
 export interface ValidRange {
@@ -56,20 +56,26 @@ export async function inspectFiles(
     reports.push({ ...found.report, ...(fault !== undefined && { fault }) });
     if (discontinuity !== undefined || found.part === undefined) growing.push({ parts: [], last: undefined });
     if (found.part !== undefined) extend(growing.at(-1)!, found.part, found.last!);
+    if (found.rest !== undefined) growing.push({ parts: [found.rest], last: found.rest.segment.last });
     isBroken = fault !== undefined;
   }
   for (const [offset, name] of snapshots) {
     const report = await inspectSnapshot(host, dir, offset, name, codecs);
     if (report !== undefined) reports.push(report);
   }
-  const validSnapshots = reports.filter(({ kind, fault }) => kind === 'snapshot' && fault === undefined);
+  const valid = reports.flatMap(({ kind, fault, offset }) =>
+    kind === 'snapshot' && fault === undefined ? offset : [],
+  );
   const [first, ...others] = growing;
-  const nonEmpty = others.filter(({ parts }) => parts.length > 0);
-  return {
-    reports,
-    ranges: [rangeOf(first), ...nonEmpty.map(rangeOf)],
-    snapshots: validSnapshots.map(({ offset }) => offset),
-  };
+  const nonEmpty = others
+    .map(({ parts, last }) => ({ parts: parts.filter((part) => isUseful(part, valid)), last }))
+    .filter(({ parts }) => parts.length > 0);
+  return { reports, ranges: [rangeOf(first), ...nonEmpty.map(rangeOf)], snapshots: valid };
+}
+
+/** The rest of a damaged segment is needed only if it continues a snapshot. */
+function isUseful({ segment: { base, last }, rewritten }: IntactSegment, snapshots: readonly number[]): boolean {
+  return rewritten === undefined || snapshots.some((offset) => offset >= base - 1 && offset < last.offset);
 }
 
 /** Among the ranges from which a store can be opened, picks the one with the newest entry. Ties go to the longest. */

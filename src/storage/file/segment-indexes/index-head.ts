@@ -3,7 +3,7 @@ import { ByteReader } from '../../../codecs/bytes/byte-reader.js';
 import { ByteWriter, writeUint32 } from '../../../codecs/bytes/byte-writer.js';
 import { crc32c } from '../../../codecs/bytes/crc32c.js';
 import { ValueError } from '../../../codecs/bytes/value-error.js';
-import { DIGEST_BYTES } from '../../../log/format/frame.js';
+import { DIGEST_BYTES } from '../../../log/format/digest.js';
 import type { SegmentExtent } from '../segments/segment.js';
 import type { OpenFiles } from './open-files.js';
 

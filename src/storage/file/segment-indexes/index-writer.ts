@@ -1,3 +1,4 @@
+import { FRAME_OVERHEAD_BYTES } from '../../../log/format/frame.js';
 import type { Pacer } from '../../../platform/scheduling/pacer.js';
 import { TimeSlice } from '../../../platform/scheduling/time-slices.js';
 import { platform } from '../../../platform/platform.js';
@@ -9,6 +10,8 @@ import type { Segment } from '../segments/segment.js';
 import { encodeHead } from './index-head.js';
 import { IndexedSegments, type IndexedSegmentsParts } from './indexed-segments.js';
 import type { SegmentIndex } from './segment-index.js';
+
+// The work of indexing depends on the size that entries had before they were packed, so these limits apply to that.
 
 /** New entries are indexed after this many bytes, while the store still has their batches as objects. */
 const INDEX_AFTER_BYTES = 2 ** 17;
@@ -37,8 +40,8 @@ export class IndexWriter {
   readonly #queue = new SerialQueue();
   /** Segments that need no more work, or cannot be indexed. */
   #done = new WeakSet<Segment>();
-  /** The newest segment when the work last began, and its size then. */
-  #seen: { readonly segment: Segment | undefined; readonly size: number } = { segment: undefined, size: 0 };
+  /** The newest segment when the work last began, and the size of the bodies that were appended since. */
+  #seen: { readonly segment: Segment | undefined; appended: number } = { segment: undefined, appended: 0 };
   #hasBegun = false;
   #isDue = false;
   #isRunning = false;
@@ -60,9 +63,10 @@ export class IndexWriter {
   }
 
   /** Call after each append. */
-  onAppend(): void {
-    const { newest } = this.#parts.list;
-    if (newest !== this.#seen.segment || newest!.size >= this.#seen.size + INDEX_AFTER_BYTES) this.#start();
+  onAppend(bodies: readonly Uint8Array[]): void {
+    const seen = this.#seen;
+    for (const { length } of bodies) seen.appended += length + FRAME_OVERHEAD_BYTES;
+    if (this.#parts.list.newest !== seen.segment || seen.appended >= INDEX_AFTER_BYTES) this.#start();
   }
 
   /** Runs work that replaces or removes segments. Meanwhile, no index file is written. */
@@ -96,7 +100,7 @@ export class IndexWriter {
 
   #start(): void {
     const { newest } = this.#parts.list;
-    this.#seen = { segment: newest, size: newest?.size ?? 0 };
+    this.#seen = { segment: newest, appended: 0 };
     this.#isDue = this.#hasBegun && newest !== undefined;
     if (this.#isDue && !this.#isRunning && !this.#isClosed) void this.#run();
   }
@@ -132,7 +136,9 @@ export class IndexWriter {
 
   async #update(segment: Segment, pacer: Pacer): Promise<void> {
     const isSealed = segment !== this.#parts.list.newest;
-    const unsavedMin = isSealed ? 1 : Math.max(SAVE_AFTER_BYTES, segment.size * SAVE_AFTER_SHARE);
+    const unsavedMin = isSealed
+      ? 1
+      : Math.max(SAVE_AFTER_BYTES / this.segments.growthOf(segment), segment.size * SAVE_AFTER_SHARE);
     const indexes = this.#indexesOf(segment);
     for (const index of indexes) {
       await runSteps(index.indexUpTo(segment.last.offset, pacer));
@@ -162,14 +168,15 @@ export class IndexWriter {
     const pacer = new TimeSlice(platform);
     let left = CLOSING_BYTES_MAX;
     for (const segment of this.#unfinished()) {
-      const unsavedMin = segment === this.#parts.list.newest ? CLOSING_BYTES_MIN : 1;
+      const growth = this.segments.growthOf(segment);
+      const unsavedMin = segment === this.#parts.list.newest ? CLOSING_BYTES_MIN / growth : 1;
       try {
         for (const index of this.#indexesOf(segment)) {
           if (left <= 0 || index.unsavedBytes < unsavedMin) continue;
           const { unindexedBytes } = index;
-          const last = segment.offsetAt(segment.size - unindexedBytes + left);
+          const last = segment.offsetAt(segment.size - unindexedBytes + left / growth);
           await runSteps(index.indexUpTo(last, pacer));
-          left -= unindexedBytes;
+          left -= unindexedBytes * growth;
           await this.#save(segment, index, pacer, true);
         }
       } catch (error) {

@@ -1,13 +1,16 @@
-import { describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { z } from 'zod';
 
 import { commandOn } from '../../../../src/entries/commands.js';
 import { event, readAt, table, upgrade } from '../../../../src/entries/index.js';
 import { SimulatedDisk } from '../../../support/logs/simulated-disk.js';
 import { SimulatedHost } from '../../../support/logs/simulated-host.js';
+import { packAllUpdates } from '../../../support/logs/small-thresholds.js';
 import { ada, copies, ledger, totals } from '../../../support/state-machines/ledger.js';
 import { testCluster, type TestNode } from '../../../support/state-machines/nodes.js';
 import { eraseAsAdvised } from '../../../support/stores/erase-as-advised.js';
+
+beforeEach(packAllUpdates);
 
 // A member crashes before each call of its disk, during a deploy or while its history is replaced. It starts again with
 // what the disk has, and must end with the state and the history of a member that has not crashed.

@@ -1,14 +1,16 @@
 // Loads the same folders with merges and without, and compares everything that a program can see.
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 
 import type { MemoirError } from '../../../../src/entries/index.js';
 import { LogTail } from '../../../../src/features/snapshots/merge/log-tail.js';
 import { NetRows } from '../../../../src/features/snapshots/merge/net-rows.js';
 import type { Store } from '../../model/harness/store-types.js';
 import type { SimulatedDisk } from '../../../support/logs/simulated-disk.js';
-import { mergeAbove } from '../../../support/logs/small-thresholds.js';
+import { mergeAbove, packAllUpdates } from '../../../support/logs/small-thresholds.js';
 import { randomSeed, seedCount } from '../../../support/random/random-seed.js';
 import { INDEXES, MergedLife, type Fault } from '../../../support/stores/merged-life.js';
+
+beforeEach(packAllUpdates);
 
 const LIVES = Number(process.env['MEMOIR_LIVES'] ?? seedCount({ usual: 12, few: 6 }));
 const FAULTS: readonly Fault[] = [

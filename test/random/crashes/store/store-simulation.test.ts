@@ -1,8 +1,11 @@
-import { describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 
+import { packAllUpdates } from '../../../support/logs/small-thresholds.js';
 import { randomSeed, testSeeds } from '../../../support/random/random-seed.js';
 import { StoreSimulation, type SimulationOptions } from '../../../support/stores/store-simulation.js';
 import type { SimulatedDisk } from '../../../support/logs/simulated-disk.js';
+
+beforeEach(packAllUpdates);
 
 const STORES = Number(process.env['MEMOIR_LIVES'] ?? 20);
 const RESTARTS = 6;

@@ -6,9 +6,12 @@ import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { platform } from '../../../../src/platform/platform.js';
 import { SimulatedDisk } from '../../../support/logs/simulated-disk.js';
 import { SimulatedProcess } from '../../../support/logs/simulated-process.js';
+import { packAllUpdates } from '../../../support/logs/small-thresholds.js';
 import { testSeeds } from '../../../support/random/random-seed.js';
 import { TestRandom } from '../../../support/random/test-random.js';
 import { readNamed } from '../../../support/stores/named-reader.js';
+
+beforeEach(packAllUpdates);
 
 // A store commits transactions while a standby follows it. Then a sync fails, or not, and the store is closed or
 // killed. The oracle is a cold open of a copy of the disk: the standby's store must have the same rows, past, ids,

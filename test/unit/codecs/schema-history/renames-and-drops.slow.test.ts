@@ -280,7 +280,7 @@ describe('the format', () => {
     for (const id of ['a', 'b']) await run(users({}), put('users', { id }));
     expect(bytes()).not.toContain('memoir.history');
     await run(users({ tel: text }), put('users', { id: 'c', tel: '1' }));
-    expect(await formats()).toEqual(['2']);
+    expect(await formats()).toEqual(['10', '2']);
   });
 
   it('is 6 after a rename, whose record takes no offset and leaves the state hash as it is', async () => {

@@ -164,7 +164,7 @@ describe('a source whose rows the log does not reproduce', () => {
   it('is folded with its current definition if that has changed without its version', async () => {
     const { open, warnings } = await auction([prices()]);
     const store = await open([wealth(), prices(1, { factor: 2 })], { scrub: false });
-    const report = await store.project(bids(), { keep: 'all' });
+    const report = await store.project(bids());
     expect(report.now().bids.get('lamp')?.n).toBe(64);
     await report.waitFor((await store.transact((tx) => tx.emit('Bid', offer(2)))).offset);
     // Later bids see the stored price.
@@ -208,7 +208,7 @@ describe('a background projection of a stored one', () => {
   it('is corrected in the batch that rebuilds its source, and keeps its history and subscribers', async () => {
     const stored = [wealth(), prices()];
     const store = await (await auction(stored)).open(stored);
-    const report = await store.project(bids());
+    const report = await store.project(bids(), { keep: 'all' });
     const seen: unknown[] = [];
     report.changes().subscribe(({ changes }) => seen.push(changes.find(({ table }) => table === 'bids')?.after?.n));
     await report.waitFor((await store.rebuild(prices(2))).offset);

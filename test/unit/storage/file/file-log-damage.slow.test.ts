@@ -229,7 +229,7 @@ describe('verify and repair', () => {
     await log.close();
   });
 
-  it('keep a valid snapshot and the segments after it, whatever is damaged before', async () => {
+  it('keep a valid snapshot and the entries after it, whatever is damaged before', async () => {
     const { disk, host } = await written(true);
     disk.replaceFile('log/snapshot-0000000000000003.avro', snapshotBytes(3));
     disk.replaceFile('log/snapshot-0000000000000002.avro', snapshotBytes(2));
@@ -239,22 +239,21 @@ describe('verify and repair', () => {
     );
     await expect(host.plan(disk).open()).rejects.toMatchObject({ code: 'Damaged', file: SEGMENTS[0] });
     const { before, after, dropped } = await host.plan(disk).repair();
-    expect(before).toMatchObject({ floor: 4, head: 7, isWhole: false });
-    expect(after).toMatchObject({ floor: 4, head: 7, isWhole: true, isClean: true });
-    expect(dropped).toEqual(['snapshot-0000000000000002.avro', 'log-0000000000000001.avro']);
+    expect(before).toMatchObject({ floor: 2, head: 7, isWhole: false });
+    expect(after).toMatchObject({ floor: 2, head: 7, isWhole: true, isClean: true });
+    expect(dropped).toEqual(['log-0000000000000001.avro']);
     const log = await host.plan(disk).open();
-    expect((await collect(log.read(4))).map(({ body }) => body)).toEqual(ALL.slice(3));
-    expect(await log.shelf.list()).toEqual([3]);
+    expect((await collect(log.read(2))).map(({ body }) => body)).toEqual(ALL.slice(1));
+    expect(await log.shelf.list()).toEqual([3, 2]);
     await log.close();
   });
 
   it('keep only a snapshot if it is newer than all valid entries', async () => {
     const { disk, host } = await written(true);
     disk.replaceFile('log/snapshot-0000000000000006.avro', snapshotBytes(6));
-    disk.replaceFile(
-      SEGMENTS[1],
-      flipped(disk.bytesOf(SEGMENTS[1]), 8 * (frameEnds(disk.bytesOf(SEGMENTS[1]))[0]! + 30)),
-    );
+    const bytes = disk.bytesOf(SEGMENTS[1]);
+    const ends = frameEnds(bytes);
+    disk.replaceFile(SEGMENTS[1], flipped(flipped(bytes, 8 * (ends[0]! + 30)), 8 * (ends.at(-1)! - 10)));
     const { after, dropped } = await host.plan(disk).repair();
     expect(after).toMatchObject({ floor: 7, head: 6, isWhole: true, isClean: true });
     expect(dropped).toEqual(SEGMENTS.map((path) => path.slice(4)));

@@ -33,10 +33,10 @@ describe('a new folder', () => {
     expect(await store.transact(() => {}, { id })).toMatchObject({ offset: 7, repeated: true });
   });
 
-  it.each([{ batches: 200 }, { ageMs: 199_000 }, { bytes: 23_000 }])('is limited by retain: %j', async (retain) => {
+  it.each([{ batches: 200 }, { ageMs: 199_000 }, { bytes: 40_000 }])('is limited by retain: %j', async (retain) => {
     let time = 0;
     const folder = new LedgerFolder();
-    const store = await folder.open({ keep: { batches: 10 }, retain, clock: () => time });
+    const store = await folder.open({ keep: { batches: 10 }, retain, clock: () => time }, { segmentBytes: 6000 });
     for (let head = 1; head <= 600; head++) {
       time += 1000;
       await fill(store, head);

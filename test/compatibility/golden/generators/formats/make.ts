@@ -3,8 +3,8 @@
  * `npx tsx test/compatibility/golden/generators/formats/make.ts format-1`, or `events-1` for a
  * store with events, `ids-2` for one with generated ids, `erased-3` for one with erased values, `streams-4` for one
  * with streams as state, `streams-5` for one with both, or `releases-6` and `releases-7` for several releases, without
- * and with an erasure, `timers-6` for one with timers, or `command-timers` for timers that run commands. Existing
- * folders are never written again: they stand for the data of users.
+ * and with an erasure, `timers-6` for one with timers, `command-timers` for timers that run commands, or `packed-10`
+ * and `packed-11` for updates as edits. Existing folders are never written again: they stand for the data of users.
  */
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -12,6 +12,7 @@ import { join } from 'node:path';
 import { avro } from '../../../../../src/entries/avro.js';
 import { json, openStore, type DurableStore } from '../../../../../src/entries/index.js';
 import { fileLog } from '../../../../../src/entries/log-file.js';
+import { documentOptions, editAt, editUpTo } from '../../../../support/logs/edited-documents.js';
 import { writeErased } from './erased-history.js';
 import { writeIds } from './id-history.js';
 import { eventTables, goldenEvents, writeEvents } from './event-history.js';
@@ -41,6 +42,12 @@ for (const codec of [avro, json]) {
     await writeTimers(log);
   } else if (name === 'command-timers') {
     await writeCommandTimers(log);
+  } else if (name.startsWith('packed')) {
+    await using store = await openStore({ ...documentOptions, log });
+    // In one block, so that some patches refer to a base by its distance.
+    await Promise.all(Array.from({ length: 12 }, (_, i) => store.transact(editAt(i + 1))));
+    await editUpTo(store, 30);
+    if (name === 'packed-11') await store.erase({ table: 'documents', key: 1 }, { fields: { text: 'erased' } });
   } else if (name.startsWith('ids')) {
     const store = await openStore({ tables: eventTables, log });
     await writeIds(store);

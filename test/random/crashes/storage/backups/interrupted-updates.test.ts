@@ -1,8 +1,11 @@
-import { describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 
 import { idsIn, openPeople } from '../../../../support/logs/backups.js';
 import { SimulatedDisk, withReader, type System } from '../../../../support/logs/simulated-disk.js';
 import { SimulatedHost } from '../../../../support/logs/simulated-host.js';
+import { packAllUpdates } from '../../../../support/logs/small-thresholds.js';
+
+beforeEach(packAllUpdates);
 
 const host = new SimulatedHost();
 const update = (disk: SimulatedDisk) => host.fireTimersUntil(host.plan(disk).updateBackup('backup'));

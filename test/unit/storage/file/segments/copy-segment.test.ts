@@ -18,7 +18,7 @@ it('copies each block once if a segment takes several writes', async () => {
   const segment = new Segment(parseSegmentHeader(bytes));
   segment.extend(bytes.length, { ...segment.last, offset: log.head });
 
-  const copy = await copySegment(disk, 'log', segment, segment.header, 'copy');
+  const copy = await copySegment({ disk, digest: () => new Uint8Array(16) }, 'log', segment, segment.header, 'copy');
   expect([copy.last.offset, copy.size]).toEqual([7, bytes.length]);
   expect(equalBytes(disk.bytesOf('log/copy'), bytes)).toBe(true);
 });

@@ -1,7 +1,8 @@
 import { expect, it } from 'vitest';
 
 import { ByteWriter } from '../../../../../src/codecs/bytes/byte-writer.js';
-import { DIGEST_BYTES, readFrame, writeFrame, type Frame } from '../../../../../src/log/format/frame.js';
+import { DIGEST_BYTES } from '../../../../../src/log/format/digest.js';
+import { readFrame, writeFrame, type Frame } from '../../../../../src/log/format/frame.js';
 import { bodiesIn, framesIn } from '../../../../../src/storage/file/segments/entry-positions.js';
 import { testSeeds } from '../../../../support/random/random-seed.js';
 import { TestRandom } from '../../../../support/random/test-random.js';
