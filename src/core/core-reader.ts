@@ -122,7 +122,7 @@ export abstract class CoreReader<S extends Tables, E extends Events> implements 
     bodyReads.noteRead('lastBatch');
     const committed = storedLastBatch(this.#parts);
     const batch = bodyReads.seesPending() ? committer.find(committer.head) : committed;
-    return batch && (batchForCaller(batch, this.#parts.settings.development) as Batch<S, E>);
+    return batch && (batchForCaller(batch, this.#parts.settings) as Batch<S, E>);
   }
 
   [INSPECT](): object {

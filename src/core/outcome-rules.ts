@@ -15,7 +15,7 @@ export interface OutcomeRules {
   readonly readOnlyDates: boolean;
   /** The row that the callback of `update` gets. A shallow copy shares its nested objects, which are frozen. */
   readonly updateCopy: 'deep' | 'shallow';
-  /** What `update` does with a patch that has `undefined` for a field. */
+  /** What `update` does with a patch that has `undefined` for a field. Version 2 ignores it if the row lacks it. */
   readonly undefinedInPatch: 'clear' | 'refuse';
   /** A table's schema must accept its own output unchanged. */
   readonly requireStableRows: boolean;

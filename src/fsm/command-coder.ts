@@ -16,6 +16,7 @@ export interface CommandCoderParts {
   readonly undecoded: string | undefined;
   /** Throws `ImpureFold` when a command reads a clock or anything else that differs between nodes. */
   readonly development: boolean;
+  readonly rules: { readonly version: number };
   /** See `MachineSettings`. */
   readonly isStrict: () => boolean;
   readonly purityWatch: MachineSetup['purityWatch'];

@@ -114,6 +114,7 @@ function assemble(options: AnyFsmOptions, ofNode: NodeParts, created: Created): 
     recorder: ofNode.recorder,
     undecoded: ofNode.undecoded,
     onInvalid,
+    rules: machine.rules,
     hasSameInputs: isActive,
     givesUser: isActive && machine.rules.version >= 1,
     contiguous: options.contiguous ?? false,

@@ -16,6 +16,8 @@ import { seededRandom } from './seeded-random.js';
 import type { BatchEvents, EarlyFolds, FoldingBody, TransactionHooks } from './transaction-hooks.js';
 import { UntypedTableWriter } from './writes/table-writer.js';
 import type { ConstraintChecks, Limits, RowHooks, WriteContext, WriteSettings } from './writes/write-context.js';
+import type { CallerSettings } from '../log/batches/defensive-copies.js';
+import { RULES_VERSION } from './rules-version.js';
 
 type BodyHook = 'rows' | 'checkTable' | 'checkBodyRead' | 'checkDerivedRead' | 'openEarlyFolds' | 'openEvents';
 
@@ -29,7 +31,7 @@ export const LACKS_EVENTS = Symbol.for('memoir.lacksEvents');
 
 export interface TransactionStart {
   readonly engine: Engine;
-  readonly settings: WriteSettings;
+  readonly settings: WriteSettings & CallerSettings;
   readonly sequences: ReadonlyMap<string, number>;
   /** Undefined if the transaction only writes rows. */
   readonly hooks: Partial<Pick<TransactionHooks<OpenTransaction>, BodyHook>> | undefined;
@@ -53,6 +55,7 @@ export class OpenTransaction implements WriteContext, FoldingBody<OpenTransactio
   id: string | undefined;
   meta: Meta;
   readonly engine: Engine;
+  readonly settings: CallerSettings;
   readonly development: boolean;
   isUnsampled = false;
   readonly guards: WriteContext['guards'];
@@ -109,6 +112,7 @@ export class OpenTransaction implements WriteContext, FoldingBody<OpenTransactio
   constructor(start: TransactionStart) {
     const { engine, settings, sequences, hooks, development, lineage, offset, at, id, meta } = start;
     this.engine = engine;
+    this.settings = settings;
     this.limits = settings;
     this.guards = settings.rules;
     this.readOnlyDates = settings.rules.readOnlyDates;
@@ -397,6 +401,10 @@ export class PublicTransaction {
 
   get [LACKS_EVENTS](): boolean {
     return this.#tx.lacksEvents;
+  }
+
+  get [RULES_VERSION](): number {
+    return this.#tx.rulesVersion;
   }
 
   get [STALE_READS](): StaleReads {

@@ -15,6 +15,7 @@ import { readSchema, type ReadSchema } from '../standard-schema/read-schema.js';
 import type { Schema, StandardInput, Takes } from '../standard-schema/standard-types.js';
 import { checkMigrationSteps, type EventOrigin } from '../evolution/migration-steps.js';
 import { keySorter, sortingKeys, type SortKeys } from '../shapes/key-order.js';
+import { keyAdder, type AddKeys } from '../values/required-keys.js';
 
 /** The result of `event`: the codec of an event's data, with its options. */
 export interface EventCodec<D, W = unknown> extends Codec, Takes<W> {
@@ -58,6 +59,8 @@ export interface EventDefinition extends EventSchema {
   /** Undefined if the type does not declare its personal fields. */
   readonly personal: readonly PersonalRule[] | undefined;
   readonly sortKeys: SortKeys | undefined;
+  /** Undefined unless the codec requires keys that stored data may lack. */
+  readonly addKeys?: AddKeys | undefined;
 }
 
 type AnyEventOptions = Omit<EventOptions<unknown>, 'personal'> & { readonly personal?: unknown };
@@ -162,6 +165,7 @@ function compile({ codec, schema, validate }: ReadSchema, options: AnyEventOptio
       validate: validate === undefined ? normalize : sortingKeys(validate, sortKeys),
       shape: withFieldOptions(shape, fields, known),
       sortKeys,
+      addKeys: schema === undefined ? keyAdder(codec) : undefined,
       aliases: checkAliases('aliases', aliases),
       migrations: checkMigrationSteps('migrate', migrate),
       personal: personalRules('personal', personal, [...known.byName.keys()]),

@@ -19,6 +19,7 @@ import type { ReferenceDefinition } from './reference-types.js';
 import { checkField, checkKeyField, isImmutable, rowFields, type RowFields } from './row-fields.js';
 import type { TableHistory } from './table-history.js';
 import type { Quota, Table, TableOptions } from './table-types.js';
+import { rowKeyAdder, type AddKeys } from '../values/required-keys.js';
 
 /** A table's constraints. Features enforce them. The core only validates them, so clients can share definitions. */
 export interface TableConstraints {
@@ -45,6 +46,8 @@ export interface TableDefinition extends TableConstraints {
   /** True if rows may contain Dates or bytes, which cannot be frozen. */
   readonly hasMutableValues: boolean;
   readonly mayHaveBytes: boolean;
+  /** Undefined unless the codec requires keys that stored rows may lack. */
+  readonly addKeys?: AddKeys | undefined;
   /** Undefined if rows have no keys to sort. */
   readonly sortKeys: SortKeys | undefined;
   /** True if rows contain no objects, so that a shallow copy shares nothing. */
@@ -92,7 +95,12 @@ type AnyOptions = TableOptions<never, unknown, unknown> & { readonly references?
 
 /** As `table`, for the tables that the library defines itself, which have no constraints. */
 export function plainTable(codec: Schema, options: Pick<AnyOptions, 'primaryKey' | 'indexes'>): Table {
-  return defineTable(readSchema(codec, true), options);
+  return withoutAddedKeys(defineTable(readSchema(codec, true), options));
+}
+
+/** Makes reads return the rows as they are stored. For a table whose codec no program has. */
+export function withoutAddedKeys(table: Table): Table {
+  return withDefinition(table, { ...definitions.get(table)!, addKeys: undefined });
 }
 
 /** Implements `table`, given the result of `readSchema`. */
@@ -121,6 +129,7 @@ export function defineTable({ codec: given, schema, validate }: ReadSchema, opti
     isKeyImmutable: primaryKey.every((field) => isImmutable(fields.byName.get(field)!)),
     hasMutableValues: hasKind(shape, ['date', 'bytes', 'plain']),
     mayHaveBytes: hasKind(shape, ['bytes', 'plain']),
+    addKeys: schema === undefined ? rowKeyAdder(given) : undefined,
     sortKeys,
     isFlat: isFlatRecord(shape),
     bare: !Array.isArray(options.primaryKey),

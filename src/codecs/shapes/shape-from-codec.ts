@@ -8,7 +8,7 @@ import { allowsUndefined } from '../values/codec.js';
 import { ROW } from './avro-names.js';
 import { plainShape } from './plain-shapes.js';
 import type { Shape } from './shape.js';
-import { unionShape } from './union-shape.js';
+import { containsItself, unionShape } from './union-shape.js';
 
 /** The shapes of codecs that were created from a shape. */
 const givenShapes = sharedWeakMap<Codec, Shape>('givenShapes');
@@ -45,6 +45,7 @@ function shapeOfUnwrapped(unwrapped: UnwrappedCodec, location: CodecLocation): S
       return enumShape(unwrapped, type.values, location);
     case 'list':
     case 'map':
+      if (containsItself(unwrapped, location.path)) return plainShape((value) => codec.is(value), codec.name);
       return manyShape(codec, type.kind, type.item, location);
     case 'record':
       return namedShape(unwrapped, location, (inner) => ({

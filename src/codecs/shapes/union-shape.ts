@@ -1,7 +1,7 @@
 import { invalidDefinition as invalid } from '../../platform/errors.js';
 import { unwrapCodec, type UnwrappedCodec } from './unwrap-codec.js';
 import { findDiscriminant, setBranchPredicates, type BranchPredicate } from './union-branch.js';
-import { tagged, type Codec } from '../values/codec.js';
+import { isIoTs, tagged, type Codec } from '../values/codec.js';
 import { sortedEnumValues, fromEnumValue } from './enum-value.js';
 import { avroTypeName } from './named-shapes.js';
 import { satisfiesRefinement } from '../values/codec.js';
@@ -25,8 +25,7 @@ export function unionShape(union: UnwrappedCodec, location: CodecLocation): Shap
   const leaves = distinct(leavesOf(union, location.path, new Set())).filter(({ type }) => type.kind !== 'undefined');
   const kinds = new Set(leaves.map(({ type }) => type.kind));
   if (kinds.has('number')) kinds.delete('int');
-  // Avro encodes integers, bigints and dates as the same type, so a union could not distinguish them.
-  if (kinds.has('plain') || LONGS.filter((kind) => kinds.has(kind)).length > 1)
+  if (arePlain(leaves) || leaves.some((leaf) => containsItself(leaf, location.path)))
     return plainShape((value) => union.codec.is(value), union.codec.name);
   const many = leaves.flatMap(({ type }) => (type.kind === 'list' ? ['array'] : type.kind === 'map' ? ['map'] : []));
   refuseDuplicates(union.codec, many, location.path);
@@ -55,6 +54,30 @@ export function unionShape(union: UnwrappedCodec, location: CodecLocation): Shap
 }
 
 const LONGS = ['int', 'bigint', 'date'] as const;
+
+function arePlain(leaves: readonly Leaf[]): boolean {
+  const kinds = new Set(leaves.map(({ type }) => type.kind));
+  if (kinds.has('number')) kinds.delete('int');
+  // Avro encodes integers, bigints and dates as the same type, so a union could not distinguish them.
+  return kinds.has('plain') || LONGS.filter((kind) => kinds.has(kind)).length > 1;
+}
+
+/**
+ * True for a list or a map of io-ts that contains itself with no object between, as those of `Json` do. Only a named
+ * shape can be recursive, so it is stored as plain data. For a Standard Schema, `readStructure` makes that choice.
+ */
+export function containsItself({ codec, type }: UnwrappedCodec, path: string): boolean {
+  if (!('item' in type) || !isIoTs(codec)) return false;
+  const items = new Set([type.item]);
+  for (const item of items) {
+    const leaves = leavesOf(unwrapCodec(item, path), path, new Set());
+    for (const leaf of arePlain(leaves) ? [] : leaves) {
+      if (leaf.codec === codec) return true;
+      if ('item' in leaf.type) items.add(leaf.type.item);
+    }
+  }
+  return false;
+}
 
 /** Flattens nested unions. */
 function leavesOf(bare: UnwrappedCodec, path: string, visited: ReadonlySet<Codec>): Leaf[] {

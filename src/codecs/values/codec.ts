@@ -66,6 +66,11 @@ export function isCodec(value: unknown): value is Codec {
   return isObject(value) && typeof (value as Codec).is === 'function' && typeof (value as Codec).name === 'string';
 }
 
+/** False for a codec that memoir has derived from a Standard Schema. */
+export function isIoTs(codec: Codec): boolean {
+  return 'validate' in codec;
+}
+
 /** Calls only the refinement's own predicate, because its `is` would check the base codec again. */
 export function satisfiesRefinement(codec: Codec, copy: unknown): boolean {
   const tag = tagged(codec);

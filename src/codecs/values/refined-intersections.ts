@@ -7,6 +7,7 @@ import * as t from 'io-ts';
 import { acceptsNormalized } from './absent-fields.js';
 import { GIVEN_TAGS, tagged, type Codec, type Tagged } from './codec.js';
 import { fieldsOf } from './object-fields.js';
+import { keyAdder } from './required-keys.js';
 
 type Members = [t.Mixed, t.Mixed];
 
@@ -31,6 +32,18 @@ export function withMemberShapes(codec: Codec): Codec {
   const variants = variantsOf(inner);
   if (variants.every((variant) => fieldsOf(variant) === undefined)) return codec;
   return asRefinement(codec, variants.length === 1 ? variants[0]! : t.union(variants as Members));
+}
+
+/** Returns a function that intersects the variants that accept a value. Its result is undefined for fewer than two. */
+export function matchingVariants(codec: Codec): (value: unknown) => Codec | undefined {
+  const variants = variantsOf(codec);
+  const merged = new Map<string, Codec>();
+  return (value) => {
+    const matches = variants.map((variant) => variant.is(keyAdder(variant)?.(value) ?? value));
+    const members = variants.filter((_, i) => matches[i]);
+    if (members.length < 2) return undefined;
+    return merged.getOrInsertComputed(matches.join(), () => t.intersection(members as Members));
+  };
 }
 
 /** Multiplies out the unions, without refinements: `(A | B) & C` has the variants `A & C` and `B & C`. */

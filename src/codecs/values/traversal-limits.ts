@@ -33,6 +33,8 @@ export class TraversalLimits {
   sizeLimit: SizeLimit | undefined = undefined;
   /** If true, unknown fields are also refused in a refined intersection, where stored data may have them. */
   isNewInput = false;
+  /** The version of the outcome rules for a transaction's input. Later versions accept more, so others use the last. */
+  rulesVersion = Infinity;
   /** If true, a traversal that copies the value makes read-only Dates, which is faster than locking them later. */
   readOnlyDates = false;
   readonly #code: ErrorCode;

@@ -5,8 +5,9 @@ import { ValueError, atPath, toMemoirError } from '../bytes/value-error.js';
 import { fieldCopier, type PatchFields } from './field-copier.js';
 import { fieldsOf, type Fields } from './object-fields.js';
 import { copyPlain, isPlainObject, setOwn, toSmallInteger } from './plain-data.js';
-import { withMemberShapes } from './refined-intersections.js';
+import { matchingVariants, withMemberShapes } from './refined-intersections.js';
 import { TraversalLimits } from './traversal-limits.js';
+import { keyAdder, KEYS_VERSION } from './required-keys.js';
 
 export interface Normalize {
   /**
@@ -96,24 +97,42 @@ function compile(codec: Codec): Normalize {
 /** Without a tag, only `is` can validate: the value, then its plain copy. */
 function plainOf(codec: Codec): Normalize {
   return (value, limits) => {
-    if (!codec.is(value)) throw mismatch(codec, value);
+    if (!codec.is(value) && !acceptsWithKeys(codec, value, limits)) throw mismatch(codec, value);
     const copy = copyPlain(value, 'RowInvalid', limits);
-    if (!codec.is(copy)) throw mismatch(codec, copy);
+    if (!codec.is(copy) && !acceptsWithKeys(codec, copy, limits)) throw mismatch(codec, copy);
     return copy;
   };
+}
+
+/** True if a codec has refused a value only because it lacks keys whose values may be undefined. */
+function acceptsWithKeys(codec: Codec, value: unknown, limits: TraversalLimits): boolean {
+  if (limits.rulesVersion < KEYS_VERSION) return false;
+  const withKeys = keyAdder(codec)?.(value) ?? value;
+  return !Object.is(withKeys, value) && codec.is(withKeys);
 }
 
 /** An intersection that is stored as plain data. New input must also fit the shapes of its members, if all have one. */
 function plainIntersection(codec: Codec): Normalize {
   const normalize = plainOf(codec);
   let shaped: Codec | undefined;
+  let matching: ((value: unknown) => Codec | undefined) | undefined;
   return (value, limits) => {
     const copy = normalize(value, limits);
     if (!limits.isNewInput) return copy;
     // Compiled late, so that a member that cannot be compiled does not keep stored data from opening.
     shaped ??= withMemberShapes(codec);
-    if (shaped !== codec)
-      normalizer(shaped)(copy, Object.assign(new TraversalLimits('RowInvalid'), { isNewInput: true }));
+    if (shaped === codec) return copy;
+    const { rulesVersion } = limits;
+    const check = (by: Codec): unknown =>
+      normalizer(by)(copy, Object.assign(new TraversalLimits('RowInvalid'), { isNewInput: true, rulesVersion }));
+    try {
+      check(shaped);
+    } catch (error) {
+      // A value can match several members of a union, and have the fields of each.
+      const merged = rulesVersion >= 2 ? (matching ??= matchingVariants(codec))(copy) : undefined;
+      if (merged === undefined) throw error;
+      check(merged);
+    }
     return copy;
   };
 }
@@ -186,7 +205,8 @@ function objectOf(codec: Codec, { known, rest }: Fields): Normalize {
     limits.enter();
     const copy = copyFields(value, limits, base);
     if (each !== undefined || hasUnknownFields(value, plan, known)) copyOthers(value, known, each, limits, copy);
-    for (const { member, accepts } of conditions) if (!accepts(copy)) throw mismatch(member, value);
+    for (const { member, accepts } of conditions)
+      if (!accepts(copy) && !acceptsWithKeys(member, copy, limits)) throw mismatch(member, value);
     limits.leave();
     return copy;
   };
@@ -290,15 +310,22 @@ function element(normalize: Normalize, value: readonly unknown[], i: number, lim
 
 /** Normalises with the first union member that accepts the whole value. `is` alone would ignore unknown fields. */
 function unionOf(codec: Codec, members: readonly Codec[]): Normalize {
-  const normalizers = members.map(normalizer);
-  const accepts = members.map(acceptsNormalized);
+  const quick = members.map((member) => ({ accepts: acceptsNormalized(member), normalize: normalizer(member) }));
+  // Adding the absent keys takes longer, so that is tried last, and only for the members that have refused the value.
+  const slow = quick.map(({ accepts, normalize }, i) => ({
+    accepts: (value: unknown, limits: TraversalLimits) =>
+      !accepts(value) && acceptsWithKeys(members[i]!, value, limits),
+    normalize,
+  }));
+  const attempts: typeof slow = [...quick, ...slow];
   return (value, limits) => {
     const { depth, size } = limits;
     let first: Error | undefined;
-    for (let i = 0; i < members.length; i++) {
-      if (!accepts[i]!(value)) continue;
+    for (let i = 0; i < attempts.length; i++) {
+      const { accepts, normalize } = attempts[i]!;
+      if (!accepts(value, limits)) continue;
       try {
-        return normalizers[i]!(value, limits);
+        return normalize(value, limits);
       } catch (error) {
         first ??= error as Error;
         limits.depth = depth;
@@ -314,7 +341,7 @@ function refined(codec: Codec, base: Codec): Normalize {
   const integer = codec.name === 'Int';
   return (value, limits) => {
     const copy = normalize(value, limits);
-    if (!satisfiesRefinement(codec, copy)) throw mismatch(codec, value);
+    if (!satisfiesRefinement(codec, copy) && !acceptsWithKeys(codec, copy, limits)) throw mismatch(codec, value);
     return integer && copy === 0 ? 0 : copy;
   };
 }

@@ -64,12 +64,18 @@ export class ProtectedIterator implements IterableIterator<Row> {
 }
 
 /**
- * Returns a table as a program gets it. Rows are frozen, so only a table that may have bytes needs a wrapper. In
- * development, so does one with Dates, which are mutable under the rules of version 0.
+ * Returns a table as a program gets it. Rows are frozen, so only a table that may have bytes, or whose rows may
+ * lack required keys, needs a wrapper. In development, so does one with Dates, which are mutable under version 0.
  */
 export function protectTable(table: UntypedTableReader, development: boolean): UntypedTableReader {
-  if (!(development ? table.hasMutableValues : table.mayHaveBytes)) return table;
-  return (protectedTables.get(table) ?? wrap(table, development ? protect : withOwnBytes)) as UntypedTableReader;
+  if (!(development ? table.hasMutableValues : table.mayHaveBytes) && table.addKeys === undefined) return table;
+  return (protectedTables.get(table) ?? wrap(table, rowProtector(table, development))) as UntypedTableReader;
+}
+
+/** Returns the function that turns a stored row of a table into the row that a program gets. */
+export function rowProtector({ addKeys }: UntypedTableReader, development: boolean): Protect {
+  const protectRow = development ? protect : withOwnBytes;
+  return addKeys === undefined ? protectRow : (row) => protectRow(addKeys(row));
 }
 
 const protectedTables = /* @__PURE__ */ fieldMap<object, object>();

@@ -4,6 +4,8 @@ import type { ReadSet } from './read-set.js';
 
 /** The state that a table reader reads: that of a view or of a transaction. */
 export interface ReadContext {
+  /** The version of the outcome rules of a transaction. A view reads under the current rules. */
+  readonly rulesVersion?: number;
   /** The version for reads that finish immediately. Infinity is the newest state, with the transaction's own writes. */
   readonly version: number;
   /** The offset and the log that page tokens refer to. */

@@ -23,6 +23,7 @@ import { ScanIterator, type RowIterator, type ScanPlan } from './scan-iterator.j
 import { statisticsOf, WITH_PRIMARY_KEY, type TableStatistics } from './statistics.js';
 import { firstRows, INSPECT, sizesOf, summary } from './summary.js';
 import type { Page, PageToken } from './view-types.js';
+import { KEYS_VERSION, type AddKeys } from '../../codecs/values/required-keys.js';
 
 type AnyPageRange = AnyRange & { readonly after?: PageToken };
 
@@ -106,6 +107,12 @@ export class UntypedTableReader {
   /** True if rows may contain Dates or bytes. */
   get hasMutableValues(): boolean {
     return this.table.definition.hasMutableValues;
+  }
+
+  /** Undefined unless a program must get the rows with keys that they may lack. */
+  get addKeys(): AddKeys | undefined {
+    const { addKeys } = this.table.definition;
+    return addKeys && (this.context.rulesVersion ?? KEYS_VERSION) >= KEYS_VERSION ? addKeys : undefined;
   }
 
   get mayHaveBytes(): boolean {

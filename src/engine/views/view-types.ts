@@ -150,7 +150,8 @@ export interface TableWriter<R, K, I, W = unknown> extends TableReader<R, K, I> 
   put(row: Written<R, W>): R;
   /**
    * Updates a row and returns it as stored. Pass the fields to change, or a function that takes the current row and
-   * returns the new row. To remove an optional field, pass a function: a patch with `undefined` throws `RowInvalid`.
+   * returns the new row. To remove an optional field, pass a function: a patch with `undefined` for a field that
+   * has a value throws `RowInvalid`.
    *
    * @throws `RowNotFound`; `KeyChanged` if the update changes the primary key; and the errors of `insert`
    */
@@ -162,7 +163,7 @@ export interface TableWriter<R, K, I, W = unknown> extends TableReader<R, K, I> 
   deleteRange<N extends keyof I & string>(index: N, range?: ScanRange<KeyIn<R, I, N>, R>): number;
 }
 
-/** The fields to change in an `update`: `Patch<Task>`. The value undefined removes an optional field. */
+/** The fields to change in an `update`: `Patch<Task>`. Only a field that the row lacks may be undefined. */
 export type Patch<R> = { readonly [F in keyof R]?: Input<R[F]> | undefined };
 
 type PatchOf<R, W> = unknown extends W ? Patch<R> : { readonly [F in keyof W]?: W[F] | undefined };

@@ -8,6 +8,7 @@ import { MemoirError, type ErrorFields } from '../../platform/errors.js';
 import { purely } from '../../platform/runtime/purity-guard.js';
 import type { CommandOptions } from './command-types.js';
 import { hashOf } from './plain-hash.js';
+import { keyAdder, withRequiredKeys } from '../../codecs/values/required-keys.js';
 
 const NAME_BYTES_MAX = 255;
 const VERSION_MAX = 0xffff;
@@ -26,6 +27,7 @@ export interface InputEncoding {
   readonly codec: ByteCodec;
   /** If true, upcasts throw `ImpureFold` when they read a clock or anything else that differs between nodes. */
   readonly development: boolean;
+  readonly rules: { readonly version: number };
   readonly purityWatch?: PurityWatch | undefined;
 }
 
@@ -64,7 +66,10 @@ export class CommandInputCoder {
     this.#upcasts = Array.from({ length: version - 1 }, (_, i) => {
       const upcast = upcasts[i + 1];
       if (upcast === undefined) throw invalid(name, `version is ${version}, but there is no upcast from ${i + 1}`);
-      return { coder: compileCoder(upcast.codec, encoding.codec), to: upcast.to };
+      const old = { addKeys: keyAdder(upcast.codec) };
+      const { to } = upcast;
+      const convert = (input: never): unknown => to(withRequiredKeys(input, old, encoding.rules));
+      return { coder: compileCoder(upcast.codec, encoding.codec), to: convert };
     });
     const decode = this.#decode.bind(this);
     const fields = { path: `commands.${name}` };

@@ -6,7 +6,7 @@ import type { Schema } from '../../codecs/standard-schema/standard-types.js';
 import type { Codec, TypeOf } from '../../codecs/values/codec.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { User } from '../sessions/caller.js';
-import { Rejection } from './rejection.js';
+import { Rejection, takeRejection } from './rejection.js';
 import type {
   CallInfo,
   Command,
@@ -19,6 +19,8 @@ import type {
   HandlerInfo,
   SchemaCommand,
 } from './command-types.js';
+import { keyAdder } from '../../codecs/values/required-keys.js';
+import { RULES_VERSION } from '../../txn/rules-version.js';
 
 /**
  * Defines a command from the codec of its input and a handler. The handler must be deterministic: it may depend only on
@@ -115,9 +117,11 @@ function definer(wrap: (handler: AnyHandler) => AnyHandler) {
   return (schema: Schema, handler: unknown, options: CommandOptions<unknown, Schema> = {}) => {
     if (typeof handler !== 'function')
       throw new MemoirError('DefinitionInvalid', `a handler must be a function, got ${typeof handler}`);
-    const guarded = wrap(withAllow(handler as AnyHandler, (options as { readonly allow?: unknown }).allow));
+    const input = inputOf(schema);
+    const allowed = wrap(withAllow(handler as AnyHandler, (options as { readonly allow?: unknown }).allow));
+    const guarded = underRules(allowed, input);
     givenHandlers.set(guarded, handler);
-    return { ...inputOf(schema), handler: guarded, options: withOutputCodecs(options) } as never;
+    return { ...input, handler: guarded, options: withOutputCodecs(options) } as never;
   };
 }
 
@@ -150,4 +154,20 @@ function withOutputCodecs({ upcasts, ...options }: CommandOptions<unknown, Schem
   if (upcasts === undefined) return options;
   const steps = Object.entries(upcasts).map(([from, step]) => [from, { ...step, ...inputOf(step.codec) }] as const);
   return { ...options, upcasts: Object.fromEntries(steps) };
+}
+
+/** Gives a handler the keys that its codec requires, and turns a tagged error that it has returned into a rejection. */
+function underRules(handler: AnyHandler, { codec, schema }: ReturnType<typeof inputOf>): AnyHandler {
+  // The `tx` of a client has no version, and follows the current rules.
+  const isCurrent = (tx: unknown): boolean =>
+    ((Reflect.get(Object(tx), RULES_VERSION) as number | undefined) ?? 2) >= 2;
+  return (tx, input, info) => {
+    const addKeys = schema === undefined ? keyAdder(codec) : undefined;
+    try {
+      return handler(tx, addKeys !== undefined && isCurrent(tx) ? addKeys(input) : input, info);
+    } catch (error) {
+      const rejection = takeRejection(error);
+      throw rejection !== undefined && isCurrent(tx) ? rejection : error;
+    }
+  };
 }

@@ -56,6 +56,23 @@ export class Rejection extends Error {
   }
 }
 
+const rejections = /* @__PURE__ */ new WeakMap<object, Rejection>();
+
+/**
+ * Makes an error count as a rejection when it leaves a handler. It cannot be replaced earlier, because the outcome
+ * rules decide that, and a decider does not know them.
+ */
+export function countAsRejection(error: Error, rejection: Rejection): void {
+  rejections.set(error, rejection);
+}
+
+/** Undoes `countAsRejection`, and returns the rejection. */
+export function takeRejection(error: unknown): Rejection | undefined {
+  const rejection = rejections.get(error as object);
+  rejections.delete(error as object);
+  return rejection;
+}
+
 /** What a handler did wrong, by code. A caller gets no details, because they may name hidden rows. */
 const HANDLER_MISTAKES: ReadonlyMap<string, string> = new Map([
   ['RowInvalid', 'wrote an invalid row, or a reference to a missing one'],

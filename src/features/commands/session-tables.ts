@@ -1,6 +1,7 @@
 import * as t from 'io-ts';
 
 import type { Table } from '../../codecs/definitions/table-types.js';
+import { withoutAddedKeys } from '../../codecs/definitions/table.js';
 import { COMMAND_IDS, OUTCOMES, SESSIONS } from '../../codecs/schema/table-roles.js';
 import { table } from '../../core/table.js';
 import type { View } from '../../engine/views/view-types.js';
@@ -80,7 +81,11 @@ export function sessionTables(): SessionTables {
     primaryKey: ['user', 'id'],
     expires: 'expires',
   });
-  return { [SESSIONS]: sessions, [OUTCOMES]: outcomes, [COMMAND_IDS]: ids } as unknown as SessionTables;
+  return {
+    [SESSIONS]: sessions,
+    [OUTCOMES]: withoutAddedKeys(outcomes),
+    [COMMAND_IDS]: withoutAddedKeys(ids),
+  } as unknown as SessionTables;
 }
 
 /** The newest command of a client that a state includes, whether accepted or rejected; 0 if it knows of none. */

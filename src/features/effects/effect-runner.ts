@@ -18,6 +18,8 @@ import type { OutboxReader } from './outbox-reader.js';
 import type { DeliveryRow } from './outbox-tables.js';
 import type { Outbox } from './outbox.js';
 import { RetrySchedule } from './waiting-deliveries.js';
+import { eventWithKeys } from '../../log/batches/defensive-copies.js';
+import { CURRENT_RULES } from '../../core/outcome-rules.js';
 
 export interface EffectRunnerParts {
   readonly definition: EffectDefinition;
@@ -273,7 +275,7 @@ export class EffectRunner {
 /** @throws if the release cannot read the event of a delivery, or if the effect has no handler for it */
 export function eventToDeliver({ name, handlers }: EffectDefinition, { events }: Outbox, row: DeliveryRow): AnyEvent {
   const event = storedEvent(events, row);
-  if (handlers.has(event.type)) return event;
+  if (handlers.has(event.type)) return eventWithKeys(event, { events, rules: CURRENT_RULES });
   throw new MemoirError('EventUnknown', `the effect ${name} no longer handles ${event.type}`);
 }
 

@@ -77,7 +77,7 @@ async function dryRun(attempt: ErasureAttempt, erasureLog: ErasureLog): Promise<
   const { parts, history } = attempt;
   const forCaller = (batch: AnyBatch): AnyBatch => {
     guardBatch(batch, parts.settings.rules);
-    return batchForCaller(batch, parts.settings.development);
+    return batchForCaller(batch, parts.settings);
   };
   const preview: { before: AnyBatch; after: AnyBatch }[] = [];
   const prepared = await PreparedErasure.prepare(attempt, (before, after) => {

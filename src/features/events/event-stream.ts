@@ -8,8 +8,10 @@ import type { RetainedLog } from '../../log/history/retained-log.js';
 import { streamIndexOf } from './stream-index.js';
 import { oldestNeeded, spanOf, type Span } from './stream-span.js';
 import { withoutRecording } from '../../log/batches/command-record.js';
+import { eventWithKeys, type CallerSettings } from '../../log/batches/defensive-copies.js';
 
 export interface StreamSource {
+  readonly settings: CallerSettings;
   readonly log: RetainedLog;
   readonly name: string;
   readonly head: number;
@@ -28,6 +30,7 @@ export class LoggedStream {
   readonly name: string;
   readonly head: number;
   readonly #log: RetainedLog;
+  readonly #settings: CallerSettings;
   readonly #tail: StreamSource['tail'];
   readonly #lineage: string;
   readonly #redacted: (batch: AnyBatch) => AnyBatch;
@@ -38,12 +41,13 @@ export class LoggedStream {
   /** Throws if the pending batches that have the events of `#tail` have failed. */
   #checkTail: (() => void) | undefined;
 
-  constructor({ log, name, head, tail, redacted = (batch) => batch }: StreamSource) {
+  constructor({ log, name, head, tail, settings, redacted = (batch) => batch }: StreamSource) {
     this.#redacted = redacted;
     this.name = name;
     this.head = head;
     this.#log = log;
     this.#tail = tail;
+    this.#settings = settings;
     this.#lineage = log.lineage;
   }
 
@@ -133,11 +137,11 @@ export class LoggedStream {
       const location = this.#locate(next, reverse);
       if (location === undefined || location.position < from || location.position > to) return;
       next = reverse ? location.position - 1 : location.position + 1;
-      if ('event' in location) yield cloneStored(location.event);
+      if ('event' in location) yield eventWithKeys(cloneStored(location.event), this.#settings);
       else {
         if (batch?.offset !== location.offset) batch = this.#redacted(location.batch ?? this.#log.at(location.offset));
         const event = batch.events[location.indexInBatch]!;
-        if (event.stream !== undefined) yield streamEvent(batch, event);
+        if (event.stream !== undefined) yield eventWithKeys(streamEvent(batch, event), this.#settings);
       }
     }
   }

@@ -29,7 +29,7 @@ export function addEvents(parts: Needed): EventStreams {
   const { settings, engine, pending, classes } = parts;
   const { hooks } = parts.transactions;
   const pendingEvents = new PendingEvents(parts.committer.pending);
-  const openStream = streamOpener(parts.retained, parts.committer, pendingEvents, parts.erasures);
+  const openStream = streamOpener(parts.retained, parts.committer, pendingEvents, parts.erasures, parts.settings);
   const streamState = new StreamState(settings, pending);
   const checkSkipped = skippedCheck(settings);
   const deciderStates = new StateCache(parts);

@@ -78,7 +78,7 @@ function streamIn({ settings, metadata }: EventParts, view: ViewFacade, logged: 
     name,
     head: stored.at(-1)?.position ?? (row?.floor ?? 1) - 1,
     events: settings.events,
-    readOnlyDates: settings.rules.readOnlyDates,
+    rules: settings.rules,
     skippedEvents: settings.skippedEvents,
     rows: (table, [, position]) => (table === STREAMS_TABLE ? row : byPosition.get(position)),
     older,

@@ -54,6 +54,12 @@ export function openStream(parts: EventParts, name: unknown): OpenStream {
   parts.liveQueries.refuseUntrackedRead();
   checkStream(name);
   const { retained: log, metadata, streamState } = parts;
-  const logged = new LoggedStream({ log, name, head: metadata.streams.get(name) ?? 0, tail: [] });
+  const logged = new LoggedStream({
+    log,
+    name,
+    head: metadata.streams.get(name) ?? 0,
+    tail: [],
+    settings: parts.settings,
+  });
   return { logged, stream: streamState.open(logged, visibleRows(parts)) };
 }

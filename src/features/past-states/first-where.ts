@@ -37,7 +37,7 @@ export function* firstWhere(
       if (!holds(parts, yield* walk.evaluate(), pacer)) continue;
       // The walk's batch may be partial. Try memory first, since retention could remove it during a pause.
       const whole = retained.memory.find(batch.offset) ?? (yield* retained.reader(pacer).at(batch.offset));
-      return { offset: batch.offset, batch: batchForCaller(whole, parts.settings.development) };
+      return { offset: batch.offset, batch: batchForCaller(whole, parts.settings) };
     }
     return undefined;
   } finally {

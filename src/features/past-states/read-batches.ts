@@ -13,7 +13,7 @@ export function readBatches(parts: PastStateParts, from: number, to: number): Pr
     const batches: AnyBatch[] = [];
     const limit = new ResultLimit('range of batches');
     for (let offset = from; offset <= to; offset++) {
-      batches.push(batchForCaller(yield* reader.at(offset), parts.settings.development));
+      batches.push(batchForCaller(yield* reader.at(offset), parts.settings));
       limit.add(sizeOf(batches.at(-1)));
     }
     return batches;

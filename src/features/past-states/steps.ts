@@ -118,7 +118,7 @@ function stepper(
     const recorded = yield* state.open(offset, changes, recomputed.recordedAt(offset, engine.tables.keys()));
     const view = views.on(yield* recomputed.open(recorded));
     last = batch;
-    return { batch: batchForCaller(batch, settings.development), view };
+    return { batch: batchForCaller(batch, settings), view };
   };
 }
 

@@ -11,6 +11,7 @@ import { MemoirError, show } from '../../platform/errors.js';
 import type { ProjectionParts } from '../../projections/projections-feature.js';
 import { tableVersions } from './positions/copy-validity.js';
 import { withOwnBytes } from '../../codecs/values/stored-bytes.js';
+import { withRequiredKeys } from '../../codecs/values/required-keys.js';
 
 export const LOAD_ADVICE = 'Feed a copy from `changes({ name, initial: true })`, which loads the rows again';
 
@@ -129,7 +130,9 @@ export class Selection {
 
   #isSelected({ table, key }: AnyChange, after: AnyChange['after']): boolean {
     if (after === undefined) return false;
-    const insert: AnyChange = { table, key, kind: 'insert', before: undefined, after: withOwnBytes(after) };
+    const { definitions, rules } = this.#parts.settings;
+    const row = withOwnBytes(withRequiredKeys(after, definitions.get(table), rules));
+    const insert: AnyChange = { table, key, kind: 'insert', before: undefined, after: row };
     const result: unknown = this.#options.where!(
       (this.#parts.settings.development ? checked(insert) : insert) as never,
     );

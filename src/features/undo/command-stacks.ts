@@ -145,12 +145,12 @@ export class LoggedCommandStacks implements CommandStacks {
     const { offset, meta } = read.batch;
     const command = commandOf(meta) as string;
     const undo = (tx: PublicTransaction, { check, compensate }: StepHooks): void => {
-      const { development } = PublicTransaction.openOf(tx);
+      const { settings } = PublicTransaction.openOf(tx);
       const batch = parts.erasures.redacted(read.batch);
       const changes = changesToRevert(parts, batch, batch.at).filter(({ table }) => !roleOf(parts, table).isUnlisted);
       const undone = {
-        changes: changesForCaller(changes, development),
-        events: batch.events.map((event) => eventForCaller(event, development)),
+        changes: changesForCaller(changes, settings),
+        events: batch.events.map((event) => eventForCaller(event, settings)),
       };
       check(undone);
       revertBatch(parts, tx, read, compensate && (() => compensate(undone)));

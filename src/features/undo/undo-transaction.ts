@@ -45,7 +45,7 @@ export function revertBatch(
   const { batch, changes } = undoableBatch(parts, open, stored, compensate);
   refuseChangedRows(parts, open, changes, batch.offset);
   mergeChanges(parts, open, changes.map(invertChange).reverse());
-  return compensate?.(tx, batchForCaller(batch, open.development));
+  return compensate?.(tx, batchForCaller(batch, parts.settings));
 }
 
 /** Throws if a batch cannot be undone. Returns it without erased values, and the changes to take back. */

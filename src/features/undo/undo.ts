@@ -153,7 +153,7 @@ function undoAsMerge(parts: UndoParts, target: Target, options: AnyUndoOptions):
       return undone.length === 1 ? inverted : joinChanges(parts, inverted);
     },
     finish(tx) {
-      const run = (batch: AnyBatch): unknown => compensate?.(tx, batchForCaller(batch, parts.settings.development));
+      const run = (batch: AnyBatch): unknown => compensate?.(tx, batchForCaller(batch, parts.settings));
       return batches.map((batch) => checkStep(tx, 'compensate', run(batch))).at(-1);
     },
     options: {

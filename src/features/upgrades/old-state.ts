@@ -111,10 +111,16 @@ function upTo(log: ReadableLog, head: number): ReadableLog {
   return { lineage, floor, head, shelf, read: (from) => log.read(from, head) };
 }
 
-export function viewOf({ development, warn }: Settings, engine: Engine, offset: number, lineage: string): OldView {
+export function viewOf(
+  { development, warn, rules }: Settings,
+  engine: Engine,
+  offset: number,
+  lineage: string,
+): OldView {
   engine.warn = warn;
   const state = { version: engine.version, offset, tables: engine.tables, release: () => {} };
-  const view = new PinnedView(engine, state, lineage);
+  // An upgrade that a replicated entry runs reads under the rules of that entry.
+  const view = Object.assign(new PinnedView(engine, state, lineage), { rulesVersion: rules.version });
   const { View } = new FacadeClasses(new Set(engine.tables.keys()), [], development);
   return { view, facade: new View(view), engine };
 }

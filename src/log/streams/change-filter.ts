@@ -1,7 +1,7 @@
 import { NO_EVENTS } from '../format/batch-coder.js';
 import { createBatch, type AnyBatch, type AnyChange, type ChangeKind } from '../batch.js';
 import { erasedTables } from '../erasure/erasure-batch.js';
-import { batchForCaller, changeForCaller } from '../batches/defensive-copies.js';
+import { batchForCaller, changeForCaller, changeWithKeys, type CallerSettings } from '../batches/defensive-copies.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { refusePromise } from '../../platform/async/promises.js';
 import type { BatchSelection } from '../history/batch-selection.js';
@@ -32,11 +32,11 @@ const NO_CHANGES: readonly AnyChange[] = Object.freeze([]);
  * Validates a filter and compiles it to a function. Without options, batches pass unchanged. Options for changes
  * (`tables`, `kinds`, `where`) select only changes, `events` selects only events, and both together select both.
  */
-export function compileFilter(filter: AnyFilter, known: KnownNames, development: boolean): BatchFilter {
-  const select = selection(filter, known, development);
+export function compileFilter(filter: AnyFilter, known: KnownNames, settings: CallerSettings): BatchFilter {
+  const select = selection(filter, known, settings);
   return (batch) => {
     const selected = select(batch);
-    return selected && batchForCaller(selected, development);
+    return selected && batchForCaller(selected, settings);
   };
 }
 
@@ -54,7 +54,7 @@ export function selectedParts(filter: AnyFilter): BatchSelection | undefined {
   return { tables: selectsChanges(filter) ? filter.tables?.slice() : [], events: filter.events?.slice() ?? [] };
 }
 
-function selection(filter: AnyFilter, known: KnownNames, development: boolean): BatchFilter {
+function selection(filter: AnyFilter, known: KnownNames, settings: CallerSettings): BatchFilter {
   const { tables, events, kinds, where } = filter;
   const { tables: all } = known;
   checkNames('tables', tables, all, (name) => `the store has no table ${name}, only ${[...all].join(', ')}`);
@@ -67,7 +67,8 @@ function selection(filter: AnyFilter, known: KnownNames, development: boolean): 
   const wanted = (change: AnyChange): boolean => {
     if (tables !== undefined && !tables.includes(change.table)) return false;
     if (kinds !== undefined && !kinds.includes(change.kind)) return false;
-    const isWanted = where === undefined || where(changeForCaller(change, development) as never);
+    const isWanted =
+      where === undefined || where(changeForCaller(changeWithKeys(change, settings), settings.development) as never);
     refusePromise('where', isWanted);
     return isWanted;
   };

@@ -1,7 +1,7 @@
 import { invalidDefinition as invalid, show } from '../../platform/errors.js';
 import { definitionOf, withDefinition, type FoldSource, type TableDefinition } from '../../codecs/definitions/table.js';
 import type { IndexSpec, PrimaryField, Table, Tables } from '../../codecs/definitions/table-types.js';
-import { RULES_VERSION } from '../definition/projection.js';
+import { RULES_VERSION } from '../../txn/rules-version.js';
 import type { DerivedTables } from '../definition/projection-types.js';
 
 /** An untyped row, or the data of an event. */

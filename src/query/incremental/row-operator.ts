@@ -1,7 +1,6 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { KeyPart } from '../../codecs/keys/key.js';
 import { equalPlain } from '../../codecs/values/equality.js';
-import { protect } from '../../codecs/values/protect.js';
 import type { Steps } from '../../platform/async/steps.js';
 import type { Selection } from '../checked-query.js';
 import { each } from '../engine/pausing.js';
@@ -14,7 +13,8 @@ import { Operator, type Edit, type Item, type Window } from './operator.js';
 import { insertSorted, removeSorted, replaceSorted } from './sorted.js';
 import type { Step } from './step.js';
 import type { QueryContext } from './tracker.js';
-import { withOwnBytes } from '../../codecs/values/stored-bytes.js';
+import { rowProtector } from '../../engine/views/protected-table.js';
+import type { UntypedTableReader } from '../../engine/views/table-reader.js';
 
 interface RowWindow extends Window {
   /** True if the window holds all matching rows, with none after its last item. */
@@ -56,6 +56,7 @@ export function operatorFor(context: QueryContext, selection: Selection, view: o
 class RowOperator extends Operator<RowWindow> {
   readonly identity: readonly string[];
   #capacity: number;
+  readonly #protect: (row: Row) => Row;
   readonly #relations: readonly Relation[];
   /** The count and size of all items created so far. Their average estimates the size of the items held now. */
   readonly #made = { items: 0, bytes: 0 };
@@ -68,6 +69,7 @@ class RowOperator extends Operator<RowWindow> {
     super(context, selection, columns, view);
     this.identity = this.tracker.primaryKey;
     this.#capacity = this.end + SPARE_MIN;
+    this.#protect = rowProtector(Reflect.get(view, selection.table) as UntypedTableReader, context.development);
     this.#relations = selection.with.map((included) => ({
       operator: operatorFor(context, included, view),
       keyOf: compileKey(included.from),
@@ -215,7 +217,7 @@ class RowOperator extends Operator<RowWindow> {
       if (run.meter.isDue()) yield;
       item.related = this.#relations.length === 0 ? NO_WINDOWS : yield* this.#openRelated(item, run);
       const results = item.related.map(({ result }) => result);
-      const row = this.context.development ? protect(item.stored) : withOwnBytes(item.stored);
+      const row = this.#protect(item.stored);
       const value = project(this.selection, row, results);
       const oldValue = replaced?.get(item.id)?.value;
       if (equalPlain(oldValue, value)) item.value = oldValue;

@@ -1,13 +1,14 @@
 import type { either as E } from 'fp-ts';
 
-import { Rejection } from '../../features/commands/rejection.js';
+import { countAsRejection, Rejection } from '../../features/commands/rejection.js';
 import { messageOf } from '../../core/facade.js';
 import { checkHandler, rightOrThrow } from './outcomes.js';
 
 /**
  * Adapts a command handler that returns an `Either`. A `right` is the command's result. A `left` rejects the command
- * and rolls back its writes. An `Error`, such as a `Rejection` with your own code, counts as thrown. Any other value
- * becomes the `data` of a `Rejection` with the code `Left`, so the caller receives it.
+ * and rolls back its writes. It becomes the `data` of a `Rejection` with the code `Left`, so the caller receives it.
+ * Of an `Error` with a string `_tag`, the caller receives the tag and the own fields, but not the message, stack or
+ * cause. Any other `Error`, and a `Rejection` with your own code, counts as thrown.
  *
  * @example
  * ```ts
@@ -34,6 +35,15 @@ export function eitherHandler<Tx, I, Info, A>(
   return (tx, input, info) => rightOrThrow(handler(tx, input, info), errorOfLeft) as A;
 }
 
+/** The fields of an error that are meant for the operator, and not for the caller. */
+const PRIVATE_FIELDS: ReadonlySet<string> = new Set(['message', 'stack', 'cause']);
+
 export function errorOfLeft(left: unknown): Error {
-  return left instanceof Error ? left : new Rejection('Left', messageOf(left), left);
+  if (!(left instanceof Error)) return new Rejection('Left', messageOf(left), left);
+  const { _tag } = left as { readonly _tag?: unknown };
+  if (typeof _tag === 'string' && !(left instanceof Rejection)) {
+    const fields = Object.entries(left).filter(([name]) => !PRIVATE_FIELDS.has(name));
+    countAsRejection(left, new Rejection('Left', _tag, { _tag, ...Object.fromEntries(fields) }));
+  }
+  return left;
 }

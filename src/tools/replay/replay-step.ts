@@ -106,7 +106,7 @@ export class ReplayStep {
 
   /** Protects a batch before a callback gets it, so that the callback cannot modify the log. */
   #forCaller(batch: AnyBatch): AnyBatch {
-    return batchForCaller(batch, this.#target.parts.settings.development);
+    return batchForCaller(batch, this.#target.parts.settings);
   }
 
   #compare(original: AnyBatch, replayed: Replayed, rerun?: Rerun): ReplayDifference<Tables> | undefined {

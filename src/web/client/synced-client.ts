@@ -151,7 +151,7 @@ export class SyncedClient {
       if (isUndo(name)) this.#nameTargets();
       this.#storage?.add(command);
       detached(() => {
-        warnOfDroppedFields(command, this.#commands.outputOf(name, input), this.#replica, this.#warn);
+        warnOfDroppedFields(command, input, this.#commands, this.#replica, this.#warn);
         this.#replica.showNew(command);
       });
       this.#sender.loop.wake();

@@ -57,7 +57,9 @@ describe('a machine with entries of 0.12', () => {
     }
     expect([formatOf(fsm.encode('fill', null)), rejected()]).toEqual([1, []]);
     for (const data of fsm.setupEntries({ upgrade: true })) propose(data);
-    expect([formatOf(fsm.encode('fill', null)), rejected()]).toEqual([7, REFUSED]);
+    // The patch has cleared its field under the old rules, so it now has nothing to clear.
+    const refused = REFUSED.filter((name) => name !== 'undefinedInPatch');
+    expect([formatOf(fsm.encode('fill', null)), rejected()]).toEqual([7, refused]);
     expect([...fsm.setupEntries({ upgrade: true })]).toEqual([]);
   });
 

@@ -9,6 +9,7 @@ import { oldestNeeded, spanOf, type Span } from '../stream-span.js';
 import { refusal, type EventDefinitions } from '../emitted-events.js';
 import { streamRow, type EventRow, type ReadRow, type StreamRow } from './stream-tables.js';
 import type { SkippedEvents } from '../../encoding/skipped-events.js';
+import { eventWithKeys } from '../../../log/batches/defensive-copies.js';
 
 /** An `EventStream` with events of any type. */
 export interface AnyStream {
@@ -23,7 +24,7 @@ export interface StateStreamSource {
   readonly head: number;
   readonly events: EventDefinitions;
   readonly rows: ReadRow;
-  readonly readOnlyDates: boolean;
+  readonly rules: { readonly version: number; readonly readOnlyDates: boolean };
   readonly skippedEvents: SkippedEvents;
   /** Reads the events from before `streamsAsState` covered the stream; undefined if they must not be read. */
   readonly older: AnyStream | undefined;
@@ -119,14 +120,14 @@ export class StateStream implements AnyStream {
     const { rows, own } = this.#source;
     for (let position = reverse ? to : from; position >= from && position <= to; position += reverse ? -1 : 1) {
       if (position > this.#storedHead) {
-        yield cloneStored(own[position - this.#storedHead - 1]!);
+        yield eventWithKeys(cloneStored(own[position - this.#storedHead - 1]!), this.#source);
         continue;
       }
       const row = rows(EVENTS_TABLE, [this.name, position]) as EventRow | undefined;
       // The stream may have been truncated since the last step.
       if (row === undefined && position < this.#bounds().floor) throw this.#missing(position);
       const event = row && this.#eventOf(row);
-      if (event !== undefined) yield event;
+      if (event !== undefined) yield eventWithKeys(event, this.#source);
     }
   }
 
@@ -139,7 +140,7 @@ export class StateStream implements AnyStream {
     }
     try {
       const copy = definition.normalize(data, new TraversalLimits('EventInvalid')) as AnyStreamEvent['data'];
-      if (this.#source.readOnlyDates) lockDates(copy);
+      if (this.#source.rules.readOnlyDates) lockDates(copy);
       return { offset, at, id, meta: cloneStored(meta), type, data: copy, position };
     } catch (error) {
       throw refusal(type, error);

@@ -16,7 +16,7 @@ import { addEvent, removeStream, truncateStream } from './stream-writes.js';
 import type { SkippedEvents } from '../../encoding/skipped-events.js';
 
 export interface StreamStateSettings {
-  readonly rules: { readonly readOnlyDates: boolean };
+  readonly rules: { readonly version: number; readonly readOnlyDates: boolean };
   /** The prefixes of `streamsAsState`; undefined without that option. Its tables are among the definitions. */
   readonly streamPrefixes: readonly string[] | undefined;
   readonly events: EventDefinitions;
@@ -62,26 +62,24 @@ export class StreamState implements StreamReader {
   open(logged: AnyStream, rows: ReadRow): AnyStream {
     const { name, head } = logged;
     if (!this.includes(name)) return logged;
-    const { events, skippedEvents } = this.#settings;
-    const { readOnlyDates } = this.#settings.rules;
+    const { events, skippedEvents, rules } = this.#settings;
     // Distinguish the stream from a later one of the same name by its last event's offset or, if deleted, its start.
     const identity = (): unknown => rows(EVENTS_TABLE, [name, head])?.['offset'] ?? -streamRow(rows, name, head).start;
     const opened = identity();
     const isGone = (): boolean => hasForgottenStream(this.#metadata.sequences) && identity() !== opened;
-    const source = { name, head, events, skippedEvents, readOnlyDates, rows, isGone };
+    const source = { name, head, events, skippedEvents, rules, rows, isGone };
     return new StateStream({ ...source, older: logged, own: [], truncated: () => 1 });
   }
 
   openIn(logged: AnyStream, rows: ReadRow, own: readonly AnyStreamEvent[], truncated: () => number): AnyStream {
     const { name, head } = logged;
-    const { events, skippedEvents, machine } = this.#settings;
-    const { readOnlyDates } = this.#settings.rules;
+    const { events, skippedEvents, rules, machine } = this.#settings;
     if (!this.includes(name)) {
       if (machine === undefined) return logged;
       return machine.release === undefined ? new LocalStream(logged, machine.halt) : unreadableStream(logged);
     }
     const older = machine === undefined ? logged : undefined;
-    return new StateStream({ name, head, events, skippedEvents, readOnlyDates, rows, older, own, truncated });
+    return new StateStream({ name, head, events, skippedEvents, rules, rows, older, own, truncated });
   }
 
   /** Records in the transaction's batch any `streamsAsState` prefixes that the log does not have yet. */

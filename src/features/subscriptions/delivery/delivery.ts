@@ -276,7 +276,7 @@ export class Delivery {
     while (!load.isInterrupted) {
       const { done, value: rows } = chunks.next() as IteratorResult<AnyBatch['changes'], undefined>;
       if (done === true) return true;
-      const changes = changesForCaller(rows, parts.settings.development);
+      const changes = changesForCaller(rows, parts.settings);
       if (rows.length > 0) emitter.emit(batchAt(load.offset, load.at, changes), this.#copy.mark, { load: load.id });
       yield* emitter.whenReady(Math.min(CHUNKS_MAX, settings.maxUnacked));
     }

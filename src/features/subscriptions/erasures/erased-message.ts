@@ -15,7 +15,7 @@ import type { AnyMessage } from '../subscription-types.js';
 
 /** @param stored the message's batch, as the log has it after the erasure */
 export function erasedMessage(parts: SubscriptionParts, message: AnyMessage, stored: AnyBatch): AnyMessage {
-  const { id, meta, changes, events } = batchForCaller(stored, parts.settings.development);
+  const { id, meta, changes, events } = batchForCaller(stored, parts.settings);
   const types = new Set(message.events.map(({ type }) => type));
   return {
     ...message,

@@ -24,7 +24,7 @@ function hide(parts: SubscriptionParts, selected: AnyBatch, whole: AnyBatch): An
   const { erasures, settings } = parts;
   const changes = selected.changes.map((change) => withoutOldRow(parts, change));
   // The `meta` that the caller of `erase` has passed can name the person, too.
-  return batchForCaller({ ...selected, meta: erasures.redacted(whole).meta, changes }, settings.development);
+  return batchForCaller({ ...selected, meta: erasures.redacted(whole).meta, changes }, settings);
 }
 
 async function warnOfMigrations(parts: SubscriptionParts, last: number, filter: AnyFilter, reader: string) {

@@ -101,12 +101,15 @@ export class Calls {
   #stacks: CommandStacks | undefined;
 
   constructor(host: NodeHost, store: ReplicatedStore) {
-    const { commands, development } = store.parts.settings;
+    const { commands, development, rules } = store.parts.settings;
     this.#host = host;
     this.#store = store;
     this.#deadlines = new Deadlines(host.runtime);
     this.#inputs = new Map(
-      Array.from(commands, ([name, one]) => [name, new CommandInputCoder(name, one, { codec: json, development })]),
+      Array.from(commands, ([name, one]) => [
+        name,
+        new CommandInputCoder(name, one, { codec: json, development, rules }),
+      ]),
     );
     this.#runner = new CommandRunner(store.parts, this.#inputs);
   }

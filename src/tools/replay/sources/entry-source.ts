@@ -12,6 +12,7 @@ import type { AnyBatch } from '../../../log/batch.js';
 import { MemoirError } from '../../../platform/errors.js';
 import { CannotRerun, type CommandSource, type FoundCommand, type Rerun } from './command-source.js';
 import { commandOfEntry } from './entry-batches.js';
+import { CURRENT_RULES } from '../../../core/facade.js';
 
 /** Takes commands from the entries of a state machine. Each batch names the index and the term of its entry. */
 export class EntrySource implements CommandSource {
@@ -26,7 +27,7 @@ export class EntrySource implements CommandSource {
     entries: Iterable<Entry> | AsyncIterable<Entry>,
     codec: ByteCodec,
   ) {
-    const encoding = { codec, development: false };
+    const encoding = { codec, development: false, rules: CURRENT_RULES };
     this.#commands = commands;
     this.#inputs = new Map(Array.from(commands, ([name, one]) => [name, new CommandInputCoder(name, one, encoding)]));
     this.#entries = Symbol.asyncIterator in entries ? entries[Symbol.asyncIterator]() : entries[Symbol.iterator]();

@@ -9,6 +9,7 @@ import { readWire, toWire } from '../../protocol/wire-values.js';
 import { idOfCommand, type QueuedCommand } from './command-queue.js';
 import { withDefaults } from './input-defaults.js';
 import { NeedsServer } from '../local/local-transaction.js';
+import { keyAdder } from '../../../codecs/values/required-keys.js';
 
 type Definition = Commands<Tables>[string] & { readonly read: ReadInput; readonly version: number };
 
@@ -60,6 +61,12 @@ export class ClientCommands {
     return result !== undefined && 'value' in result ? result.value : given;
   }
 
+  /** An input as its handler gets it: with the undefined keys that its io-ts codec requires. */
+  withKeys(name: string, input: unknown): unknown {
+    const codec = this.#definitions.get(name)?.codec;
+    return (codec && keyAdder(codec)?.(input)) ?? input;
+  }
+
   /** Runs the handler of a command as the server will. @param adapt only for a trial: changes the handler's input */
   run(command: QueuedCommand, tx: object, adapt?: (input: unknown) => unknown): unknown {
     if (isUndo(command.name)) throw new NeedsServer('only the server knows what is undone');
@@ -71,7 +78,8 @@ export class ClientCommands {
       throw new NeedsServer('its schema gives another input each time');
     this.#stable.add(command);
     const info = callInfo(this.#user, idOfCommand(command), command.at);
-    if (adapt !== undefined) return withoutAllow(definition.handler)(tx as never, adapt(input) as never, info);
+    if (adapt !== undefined)
+      return withoutAllow(definition.handler)(tx as never, adapt(this.withKeys(command.name, input)) as never, info);
     return definition.handler(tx as never, input as never, info);
   }
 }

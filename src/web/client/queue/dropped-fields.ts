@@ -7,19 +7,30 @@ import { NeedsServer } from '../local/local-transaction.js';
 import type { ClientReplica } from '../local/replica.js';
 import type { QueuedCommand } from './command-queue.js';
 import { valueAt, withValue, type Path } from './input-defaults.js';
+import type { ClientCommands } from './client-commands.js';
+import { readWire } from '../../protocol/wire-values.js';
 
 type Method = (...args: readonly unknown[]) => unknown;
 
 /** Dry-run substitutes for values that only the server can generate. The id is unlikely to match any row. */
 const STAND_INS: Readonly<Record<string, Method>> = { nextId: () => 2 ** 31 - 1, random: () => 0.5 };
 
-/** Call before a new command is shown. @param given its input as its schema returns it */
-export function warnOfDroppedFields(command: QueuedCommand, given: unknown, replica: ClientReplica, warn: Warn): void {
-  const paths = undefinedPaths(given);
+/** Call before a new command is shown. @param input as the caller has passed it */
+export function warnOfDroppedFields(
+  command: QueuedCommand,
+  input: unknown,
+  commands: ClientCommands,
+  replica: ClientReplica,
+  warn: Warn,
+): void {
+  const given = undefinedPaths(commands.outputOf(command.name, input));
+  if (given.length === 0) return;
+  const received = new Set(undefinedPaths(commands.withKeys(command.name, readWire(command.input))).map(String));
+  const paths = given.filter((path) => !received.has(String(path)));
   if (paths.length === 0) return;
-  const withPaths = (input: unknown): unknown =>
-    paths.reduce((some, path) => withValue(some, path, valueAt(some, path)), input);
-  const sent = tryOut(command, replica, (input) => input);
+  const withPaths = (read: unknown): unknown =>
+    paths.reduce((some, path) => withValue(some, path, valueAt(some, path)), read);
+  const sent = tryOut(command, replica, (read) => read);
   const meant = tryOut(command, replica, withPaths);
   if (!sent.needsServer && equalPlain(sent.writes, meant.writes)) return;
   warn('UndefinedDropped', { path: `commands.${command.name}` }, () => {

@@ -5,6 +5,7 @@ import { digestOfInput } from '../../protocol/definitions.js';
 import { pathOf } from '../http/json-body.js';
 import { ProblemError } from '../http/problems.js';
 import { invalidOption } from '../limits.js';
+import { keyAdder } from '../../../codecs/values/required-keys.js';
 
 export interface CheckedInput {
   /** The input in the version of the client. */
@@ -60,7 +61,8 @@ export class ServedCommand {
       const copy = inputReader({ codec: upcast.codec });
       const rest = convert;
       const { to } = upcast;
-      const fromHere: ReadInput = (input) => rest(to(input as never));
+      const addKeys = keyAdder(upcast.codec);
+      const fromHere: ReadInput = (input) => rest(to((addKeys?.(input) ?? input) as never));
       this.#readers.set(--oldest, inputReader(upcast));
       this.#upcasts.set(oldest, (input) => fromHere(copy(input)));
       convert = fromHere;

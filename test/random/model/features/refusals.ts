@@ -53,11 +53,16 @@ export const refusals = feature({
         run(key) {
           readAfterWrite(world, key);
           if (!world.needsEnvironment) subscribeWithoutEnvironment(world);
+          let hasMail = false;
+          const patch = (tx: Tx): void => {
+            hasMail = tx['people']!.get(key)?.['mail'] !== undefined;
+            tx['people']!.update(key, { mail: undefined });
+          };
           world.transactions.track(
-            () => world.deployment.transact((tx) => tx['people']!.update(key, { mail: undefined }), {}),
+            () => world.deployment.transact(patch, {}),
             (outcome) => {
               if (outcome.code === 'RowNotFound') return;
-              expectMatch('the refusal of a patch', outcome.reason, 'UndefinedInPatch');
+              expectMatch('the refusal of a patch', outcome.reason, hasMail ? 'UndefinedInPatch' : undefined);
               tookEffect();
             },
           );

@@ -154,11 +154,6 @@ describe('shapeOf throws DefinitionInvalid', () => {
     ['two objects without name or tag', t.union([t.strict({ a: t.string }), t.strict({ b: t.string })])],
     ['two tuples without names', t.union([t.tuple([t.string]), t.tuple([t.number])])],
     ['two types with the same name', t.tuple([t.strict({ a: t.string }, 'A'), t.strict({ a: t.number }, 'A')])],
-    ['an array of itself', t.recursion<unknown>('Nest', (self) => t.array(self) as t.Mixed)],
-    [
-      'a union that contains itself in an array',
-      t.recursion<unknown>('Json', (self) => t.union([t.string, t.array(self)]) as t.Mixed),
-    ],
     ['a union with itself as a branch', t.recursion<unknown>('Loop', (self) => t.union([t.string, self]))],
     ['a recursive type without a definition', t.recursion<unknown>('Self', (self) => self)],
     ['an array of nulls', t.array(t.null)],

@@ -55,6 +55,54 @@ function served() {
   return { store, handler, errors };
 }
 
+class NotReserved extends Error {
+  readonly _tag = 'NotReserved';
+  readonly order = 'o1';
+  override readonly message = 'secret';
+  override readonly cause = new Error('secret');
+}
+
+describe('a left that is an Error with a tag', () => {
+  const refusing = eitherDecider({ ...door, decide: () => E.left(new NotReserved()) });
+  const failing = (left: Error) =>
+    command(
+      t.null,
+      eitherHandler((tx) => (tx.seats.put({ id: 1 }), E.left(left))),
+    );
+  const tagged = {
+    left: failing(new NotReserved()),
+    decided: command(t.null, (tx) => decideOn(tx, 'door', refusing, 'ada').position),
+    numberTag: failing(Object.assign(new Error('bug'), { _tag: 1 })),
+    rejection: failing(Object.assign(new Rejection('Own', 'own'), { _tag: 'Own' })),
+    thrown: command(t.null, () => {
+      throw new NotReserved();
+    }),
+  };
+
+  it.each(['left', 'decided'] as const)('rejects the command %s with its own fields only', async (name) => {
+    const store = createStore({ tables: own, events, commands: tagged });
+    const refusal = (await store.run(name, null).catch((error: unknown) => error)) as Rejection;
+    expect(refusal).toBeInstanceOf(Rejection);
+    expect([refusal.code, refusal.message, refusal.cause]).toEqual(['Left', 'NotReserved', undefined]);
+    expect(refusal.data).toStrictEqual({ _tag: 'NotReserved', order: 'o1' });
+    expect(store.now().seats.size).toBe(0);
+  });
+
+  it.each([
+    ['left', 2, 'Left'],
+    ['left', 1, 'CommandFailed'],
+    ['numberTag', 2, 'CommandFailed'],
+    ['thrown', 2, 'CommandFailed'],
+    ['rejection', 2, 'Own'],
+  ] as const)('gives the command %s under the rules %i the code %s', (name, version, code) => {
+    using fsm = createFsm({ tables: own, events, commands: tagged, onError() {} });
+    const data = fsm.encode(name, null);
+    // Format 4 marks a command of 0.13.
+    if (version === 1) data[0] = 4;
+    expect(fsm.apply({ index: 1, term: 1, data })).toMatchObject({ status: 'rejected', code });
+  });
+});
+
 describe('eitherHandler', () => {
   it('answers with a right, and rolls back a left', async () => {
     const { store, handler, errors } = served();
