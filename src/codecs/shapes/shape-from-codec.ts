@@ -7,7 +7,9 @@ import { isZeroSize } from './named-shapes.js';
 import { allowsUndefined } from '../values/codec.js';
 import { ROW } from './avro-names.js';
 import { plainShape } from './plain-shapes.js';
-import type { Shape } from './shape.js';
+import type { FieldShape, Shape } from './shape.js';
+import type { Field } from '../values/object-fields.js';
+import { decodedDefault } from '../evolution/decoded-default.js';
 import { containsItself, unionShape } from './union-shape.js';
 
 /** The shapes of codecs that were created from a shape. */
@@ -51,11 +53,7 @@ function shapeOfUnwrapped(unwrapped: UnwrappedCodec, location: CodecLocation): S
       return namedShape(unwrapped, location, (inner) => ({
         kind: 'record',
         name: inner.name,
-        fields: [...type.fields].map(([name, field]) => ({
-          name,
-          shape: shapeAt(field.codec, childLocation(inner, name)),
-          optional: field.optional || allowsUndefined(field.codec),
-        })),
+        fields: [...type.fields].map(([name, field]) => fieldShape(name, field, inner)),
       }));
     case 'tuple':
       return namedShape(unwrapped, location, (inner) => ({
@@ -70,6 +68,13 @@ function shapeOfUnwrapped(unwrapped: UnwrappedCodec, location: CodecLocation): S
     default:
       return { kind: type.kind };
   }
+}
+
+function fieldShape(name: string, field: Field, owner: CodecLocation): FieldShape {
+  const shape = shapeAt(field.codec, childLocation(owner, name));
+  const optional = field.optional || allowsUndefined(field.codec);
+  const decoded = optional ? undefined : decodedDefault(field.codec);
+  return { name, shape, optional, ...(decoded !== undefined && { decodedDefault: decoded }) };
 }
 
 function manyShape(codec: Codec, kind: 'list' | 'map', item: Codec, location: CodecLocation): Shape {

@@ -69,6 +69,8 @@ export interface FieldShape {
   readonly aliases?: readonly string[];
   /** The default for rows written without the field, in normal form. Not stored either. */
   readonly fallback?: unknown;
+  /** The JSON of the value to which the codec of a required field decodes a missing one. Not stored either. */
+  readonly decodedDefault?: string;
   /** Aliases and defaults of nested fields, by paths such as `address.zip`, unchecked. Not stored either. */
   readonly nested?: readonly (readonly [path: string, options: Pick<FieldShape, 'aliases' | 'fallback'>])[];
 }
