@@ -2,7 +2,7 @@ import { MemoirError } from '../../platform/errors.js';
 import { schemaText, type RowSchema, type StoreSchema } from '../schema/store-schema.js';
 import { digestOf, schemaDigest } from './digests.js';
 import { dropNames } from './drop-names.js';
-import { defaultText, notesOf } from './field-notes.js';
+import { decodedDefaultsOf, defaultText, notesOf } from './field-notes.js';
 import { ReleaseRecorder, storedShape, type Definition, type Definitions } from './release-recorder.js';
 import { emptyHistory, type Release, type SchemaHistory, type SchemaRecord } from './schema-history.js';
 import { TextCache } from '../../platform/collections/text-cache.js';
@@ -27,7 +27,8 @@ const historyTexts = new WeakMap<SchemaHistory, string>();
 export function addRelease(before: SchemaHistory, definitions: Definitions, isIncomplete = false): RecordedRelease {
   const { tables, events = [], drop, retired, handlers, nodeRelease, isInferred, prefersOwnNames } = definitions;
   const flags = [isInferred, prefersOwnNames, isIncomplete];
-  const options = [[...tables, ...events].map(optionsOf), drop, retired, handlers, nodeRelease, flags];
+  const notes = [...tables, ...events].map((one) => [optionsOf(one), ...decodedDefaultsOf(one)]);
+  const options = [notes, drop, retired, handlers, nodeRelease, flags];
   const history = historyTexts.getOrInsertComputed(before, () => JSON.stringify(before));
   return results.get([history, schemaText(definitions), JSON.stringify(options)].join('\n'), () => {
     const result = activated(before, definitions) ?? withRelease(before, definitions, isIncomplete);

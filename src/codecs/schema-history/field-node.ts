@@ -63,10 +63,14 @@ export class FieldNode {
     return this.#fields;
   }
 
+  /** The record types that this node owns. */
+  get records(): readonly RecordShape[] {
+    return [...this.#records].filter((record) => this.ownerOf(record) === this);
+  }
+
   /** The field names of each record type that this node owns. */
   get namesByObject(): readonly (readonly string[])[] {
-    const own = [...this.#records].filter((record) => this.ownerOf(record) === this);
-    return own.map(({ fields }) => fields.map(({ name }) => name));
+    return this.records.map(({ fields }) => fields.map(({ name }) => name));
   }
 
   /** True if a record type has the field as optional. */

@@ -25,10 +25,11 @@ function recordCodec(): { readonly is: (data: unknown) => boolean } {
   const Ids = t.record(t.string, t.string);
   const SchemaIds = t.record(t.string, Ids);
   const Default = object({ version: t.number, since: t.number }, { copy: t.string, value: t.string });
+  const plainNotes = t.array(t.intersection([Default, object({ path: t.string }, { alias: t.string })]));
   const Identity: t.Mixed = t.recursion('Identity', () =>
     object(
       { name: t.string, ids: texts, version: t.number },
-      { last: t.number, dropped: t.number, defaults: t.array(Default), fields: t.array(Identity) },
+      { last: t.number, dropped: t.number, defaults: t.array(Default), fields: t.array(Identity), plainNotes },
     ),
   );
   const Version = object(

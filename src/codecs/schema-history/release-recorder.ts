@@ -5,7 +5,7 @@ import type { Shape } from '../shapes/shape.js';
 import { claimNames, type Claim } from './claim-names.js';
 import { definedPart, definitionDigest } from './digests.js';
 import type { Drop } from './drop-names.js';
-import { defaultText, notesOf } from './field-notes.js';
+import { decodedDefaultsOf, defaultText, notesOf } from './field-notes.js';
 import { allFieldNodes, FieldNode } from './field-node.js';
 import {
   hasName,
@@ -18,6 +18,7 @@ import {
   type RootIdentity,
   type SchemaHistory,
 } from './schema-history.js';
+import { recordPlainNotes } from './plain-notes.js';
 import { withoutTimers } from '../schema/timers-schema.js';
 
 export type Definition = (RowSchema | TableSchema) & { readonly aliases?: readonly string[] };
@@ -112,6 +113,9 @@ export class ReleaseRecorder {
     const firstRelease = this.#firstReleaseOf(definition, root.identity);
     // Inferred releases have no recorded defaults, so date defaults from the first release with this definition.
     const since = history.releases.every(({ isInferred }) => isInferred) ? firstRelease : this.#first;
+    // A definition's digest omits what is inside plain data. A bare machine has only that digest to go by.
+    const sinceInPlain = this.#definitions.prefersOwnNames === true ? since : this.#first;
+    const decoded = this.#decodedDefaults(definition, root.identity);
     const recorded = this.#versionOf(definition, root.identity);
     const notes = notesOf(row, name);
     const ids: Record<string, string> = root.id === name ? {} : { '': root.id };
@@ -142,13 +146,28 @@ export class ReleaseRecorder {
         if (node.isPlain && this.#recorded === undefined) refuseLoosening(identity, version, prefix + field);
         if (id !== field) ids[node.path] = id;
         if (id !== field && isFirstInVersion) recorded.resultIds = { ...recorded.resultIds, [node.path]: id };
-        addDefault(identity, { version, since, copy, value: defaultText(notes.get(node.path) ?? {}) });
+        const value = defaultText(notes.get(node.path) ?? {}) ?? decoded.get(node.path);
+        addDefault(identity, { version, since, copy, value });
+        if (node.isPlain) recordPlainNotes(identity, node.path, notes, { version, since: sinceInPlain });
         this.#define(identity, field, version, node.definitions[0]!.isUnknown === true);
         identities.set(node, identity);
       }
     }
     if (!this.#isGoingBack || recorded.since === this.#release) recorded.ids = ids;
     return ids;
+  }
+
+  /**
+   * The defaults that codecs give to the fields which rows of the previous definition can lack. They are not part of a
+   * release's digests. An activation of memoir 0.13 or earlier has none, because that entry must keep its outcome.
+   */
+  #decodedDefaults(definition: Definition, { versions }: RootIdentity): ReadonlyMap<string, string> {
+    const previous = versions.findLast(({ version }) => version <= definition.version);
+    if (previous === undefined || this.#definitions.nodeRelease !== undefined) return new Map();
+    const defaults = new Map(decodedDefaultsOf(definition));
+    for (const node of allFieldNodes(FieldNode.ofRow(previous.row)))
+      if (!node.isOptional && !node.isInSomeBranches) defaults.delete(node.path);
+    return defaults;
   }
 
   #drops(path: string): boolean {

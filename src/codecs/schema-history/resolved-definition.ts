@@ -1,14 +1,17 @@
 import type { RowSchema } from '../schema/store-schema.js';
+import { dereference } from '../shapes/named-shapes.js';
 import type { Shape } from '../shapes/shape.js';
 import { definitionDigest } from './digests.js';
 import { allFieldNodes, FieldNode } from './field-node.js';
 import {
   findIdentity,
+  hasName,
   idsOf,
   type FieldDefault,
   type Identity,
   type Ids,
   type Kind,
+  type PlainNote,
   type RootIdentity,
   type SchemaRecord,
 } from './schema-history.js';
@@ -84,15 +87,37 @@ export class ResolvedDefinition implements ResolvedNames {
     return this.identityAt(node)?.defaults?.find(({ version }) => version === this.version);
   }
 
+  plainNotesAt(node: FieldNode): readonly PlainNote[] {
+    return this.identityAt(node)?.plainNotes?.filter(({ version }) => version === this.version) ?? [];
+  }
+
+  get hasPlainNotes(): boolean {
+    return allFieldNodes(this.root).some((node) => node.isPlain && this.plainNotesAt(node).length > 0);
+  }
+
+  /** If a field's only value is a name of its event type, as that of `_tag` in a tagged union, returns this name. */
+  typeTagAt({ parent, definitions, names }: FieldNode): string | undefined {
+    const { identity } = this;
+    if (parent !== this.root || identity === undefined || identity.versions[0]?.primaryKey !== undefined)
+      return undefined;
+    const types = definitions.map(({ shape }) => dereference(shape, names));
+    const [tag, ...others] = new Set(
+      types.flatMap<unknown>((type) => (type.kind === 'enum' ? type.values : [undefined])),
+    );
+    return others.length === 0 && typeof tag === 'string' && hasName(identity, tag) ? tag : undefined;
+  }
+
   /** True if an absent optional field stays absent, because the writer already knew of the field's default. */
   omitsOnPurpose(node: FieldNode): boolean {
     const isOptional = node.definitions.some(({ optional, isUnknown }) => optional && isUnknown !== true);
     return isOptional && (this.defaultAt(node)?.since ?? Infinity) <= this.usedBy;
   }
 
-  /** True if one of its fields has had another name, or has a default. */
+  /** True if one of its fields has had another name or another tag, or has a default. */
   get hasFieldHistory(): boolean {
     const fields = allFieldNodes(this.root).slice(1);
+    const isRenamed = (this.identity?.ids.length ?? 0) > 1;
+    if (this.hasPlainNotes || (isRenamed && fields.some((node) => this.typeTagAt(node) !== undefined))) return true;
     return fields.some((node) => this.idsAt(node).length > 1 || this.defaultAt(node) !== undefined);
   }
 

@@ -47,6 +47,15 @@ export interface Identity {
   /** The field's defaults, at most one for each version. */
   defaults?: FieldDefault[];
   fields?: Identity[];
+  /** The aliases and defaults inside a field whose shape is `plain`, oldest first. */
+  plainNotes?: PlainNote[];
+}
+
+/** An alias or a default of a field inside plain data. Such a field has no identity, since no schema lists it. */
+export interface PlainNote extends Omit<FieldDefault, 'copy'> {
+  /** From the plain data to the field, such as `tax.rate`, with the names of the release `since`. */
+  readonly path: string;
+  readonly alias?: string;
 }
 
 /** The value of a field in rows that were written without it. */
