@@ -1,5 +1,5 @@
 // Finds the stored values that a release loses although it defines their field: a new step leaves them out of its
-// result without using them, or their branch of a union no longer has the field.
+// result, or their branch of a union no longer has the field.
 
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { CurrentRowSchema } from '../../codecs/evolution/current-schema.js';
@@ -15,7 +15,7 @@ import { numberedId } from '../../codecs/schema-history/schema-history.js';
 import { equalPlain } from '../../codecs/values/equality.js';
 import { cloneData, getOwn, isPlainObject } from '../../codecs/values/plain-data.js';
 import { plainFromJson } from '../../codecs/values/plain-json.js';
-import { fieldAt, isTag, objectsIn, withNamesOf, type RowObject } from './row-objects.js';
+import { fieldAt, isInBranchOf, isTag, objectsIn, withNamesOf, type RowObject } from './row-objects.js';
 import { hideNames } from './step-probe.js';
 import type { DefinedName } from './stored-names.js';
 
@@ -35,14 +35,14 @@ interface Place {
 }
 
 export class LostValues {
-  readonly #hidden = new Set<DefinedName>();
-  /** The branches in which a step has left out a value of a field, and those in which it has read the field. */
+  readonly #lost = new Set<DefinedName>();
+  /** For a field that a step moves out of a branch: the branches that lose a value, and those where it is read. */
   readonly #leftOut = new Map<DefinedName, Set<string>>();
   readonly #read = new Map<DefinedName, Set<string>>();
 
-  /** True if the rows so far lose a value. One read of a field by a step is enough for all rows of that branch. */
+  /** True if the rows so far lose a value. If a branch no longer defines the field, one read is enough for it. */
   has(name: DefinedName): boolean {
-    return this.#hidden.has(name) || [...(this.#leftOut.get(name) ?? [])].some((one) => !this.#isRead(name, one));
+    return this.#lost.has(name) || [...(this.#leftOut.get(name) ?? [])].some((one) => !this.#isRead(name, one));
   }
 
   /** @param names fields of the table or event type that `writer` has stored */
@@ -77,7 +77,7 @@ export class LostValues {
         const [first] = calls.values();
         const shown = first?.input ?? readers.get(definition)!(withIds(converted.row, converted.unknown)).row;
         const objects = objectsIn(shown, definition);
-        for (const name of group) if (isHidden(name, converted, objects)) this.#hidden.add(name);
+        for (const name of group) if (isHidden(name, converted, objects)) this.#lost.add(name);
       }
     };
   }
@@ -86,16 +86,24 @@ export class LostValues {
     const { before } = names[0]!;
     const places = objectsIn(call.input, before)
       .flatMap((owner, index) => names.map((name) => ({ name, owner, index })))
-      .filter(({ name, owner }) => owner.node.field(name.node.name) === name.node && !this.#isRead(name, owner.branch));
+      .filter(({ name, owner }) => owner.node.field(name.node.name) === name.node && !this.#lost.has(name));
     if (places.length === 0) return;
     const result = attempt(() => call.run(copyOf(call.input)));
     const change = { before: withNamesOf(before, call.input), after: withNamesOf(before, result), isStep: true };
     const values = places.filter(hasValue).map((place) => ({ path: place.owner.path, id: '', value: place }));
-    const leftOut = moveValues(values, { ...change, mayLose: true }).flatMap(({ path, value }) =>
-      isLeftOut(value as Place, objectAt(change.after, path)!) ? [value as Place] : [],
+    const unused: Place[] = [];
+    for (const { path, value } of moveValues(values, { ...change, mayLose: true })) {
+      const place = value as Place;
+      const object = objectAt(change.after, path)!;
+      if (!isLeftOut(place, object)) continue;
+      if (!isInBranchOf(place.name.after, object)) unused.push(place);
+      else if (countOf(place, change.after) < countOf(place, change.before)) this.#lost.add(place.name);
+    }
+    const unread = places.filter(
+      ({ name, owner }) => name.after.node.isInSomeBranches && !this.#isRead(name, owner.branch),
     );
-    this.#runHidden(call, places);
-    for (const [name, ofName] of Map.groupBy(leftOut, (place) => place.name))
+    if (unread.length > 0) this.#runHidden(call, unread);
+    for (const [name, ofName] of Map.groupBy(unused, (place) => place.name))
       for (const [branch, group] of Map.groupBy(ofName, ({ owner }) => owner.branch)) {
         if (this.#isRead(name, branch) || keepsOtherFields(call, group)) continue;
         // The result changes if the step uses the values through a copy of its argument, or moves their objects.
@@ -129,6 +137,12 @@ function keepsOtherFields({ input, run }: StepCall, places: readonly Place[]): b
   for (const { index } of places) objects[index]!.object[UNUSED] = true;
   const result = attempt(() => run(row));
   return objectsIn(result, before).some(({ object }) => Object.hasOwn(object, UNUSED));
+}
+
+/** Counts the objects that have the field with this value. A step that moves such an object loses no value. */
+function countOf({ name: { node, before }, owner }: Place, row: unknown): number {
+  const value = withNamesOf(before, owner.values.get(node), node);
+  return objectsIn(row, before).filter(({ object }) => equalPlain(getOwn(object, node.name), value)).length;
 }
 
 /** False also for a value that the field's default replaces with an equal one. */

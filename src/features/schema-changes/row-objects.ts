@@ -1,12 +1,16 @@
 // Finds the objects in a row by the fields of a definition. The row need not fit it: the argument and the result of a
 // step can have a field under another of its names, and fields that the definition lacks.
 
+import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { FieldNode } from '../../codecs/schema-history/field-node.js';
 import type { ResolvedDefinition } from '../../codecs/schema-history/resolved-definition.js';
 import { hasName } from '../../codecs/schema-history/schema-history.js';
 import { dereference } from '../../codecs/shapes/named-shapes.js';
+import type { RecordShape } from '../../codecs/shapes/shape.js';
+import { matchesShape } from '../../codecs/shapes/union-branch.js';
 import { isPlainObject } from '../../codecs/values/plain-data.js';
 import { plainToJson } from '../../codecs/values/plain-json.js';
+import type { DefinedName } from './stored-names.js';
 
 export interface RowObject {
   readonly object: Record<string, unknown>;
@@ -49,6 +53,21 @@ function markOf([node, value]: readonly [FieldNode, unknown]): string {
 export function isTag({ definitions, names }: FieldNode): boolean {
   const types = definitions.map(({ shape }) => dereference(shape, names));
   return types.length > 1 && types.some((type) => type.kind === 'enum' && type.values.length === 1);
+}
+
+/** True if an object belongs to a branch of its union that has the field. Its tags and its other fields decide. */
+export function isInBranchOf({ definition, node }: DefinedName['after'], object: Row): boolean {
+  if (!node.isInSomeBranches) return true;
+  const owner = node.parent!;
+  const fits = ({ fields }: RecordShape, name: string): boolean => {
+    const known = fieldAt(definition, owner, name);
+    const field = fields.find((one) => one.name === known?.name);
+    if (field === undefined) return known === undefined || object[name] === null;
+    const isEnum = dereference(field.shape, node.names).kind === 'enum';
+    return !isEnum || object[name] === null || matchesShape(field.shape, object[name], node.names);
+  };
+  const branches = owner.records.filter(({ fields }) => fields.some(({ name }) => name === node.name));
+  return branches.some((branch) => Object.keys(object).every((name) => fits(branch, name)));
 }
 
 /** Copies a value with the names of a definition. A field that is `undefined` becomes null. */

@@ -51,7 +51,7 @@ const PROBLEMS = {
   returned: 'was retired, and this release would show its old data again',
   lost: 'was kept for a newer release, and the new `migrate` step loses its values',
   branch: 'is stored in a branch of a union that no longer defines it',
-  cleared: 'is stored, but the new `migrate` step leaves it out of its result without using it',
+  cleared: 'is stored, but the new `migrate` step leaves it out of its result',
 };
 
 export interface NameContext {
@@ -287,7 +287,8 @@ export function refuseNames(names: readonly UnaccountedName[], { current }: Sche
   if (pathsOf('cleared').length > 0)
     sentences.push(
       'To keep the values of a field, return it from the step, for example with `...rest`',
-      'To clear it on purpose, let the step read it by name, also by destructuring, or return it as `undefined`',
+      'To clear it on purpose, return it as `undefined`',
+      'If its branch of a union no longer defines it, let the step read it by name',
     );
   if (returned !== undefined)
     sentences.push(

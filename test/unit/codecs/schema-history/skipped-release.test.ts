@@ -40,8 +40,8 @@ describe('a migration step', () => {
     expect(await migrated(renamed, step)).toEqual({ id: 'p', cost: 1 });
   });
 
-  it('can delete the field from a copy', async () => {
-    const step = ({ cost, ...rest }: Row) => (cost === 3 ? rest : { ...rest, cost });
+  it('can clear the field in a copy', async () => {
+    const step = ({ cost, ...rest }: Row) => ({ ...rest, cost: cost === 3 ? undefined : cost });
     expect(await migrated(renamed, step)).toEqual({ id: 'p' });
   });
 
@@ -86,8 +86,8 @@ describe.each(SPELLINGS)('a step that is written %s', (_, spell) => {
     ['picks the new name', ({ id, cost }) => ({ id, cost }), 3],
     ['picks the old name', ({ id, price }) => ({ id, price }), 3],
     ['renames the field itself', ({ price, ...rest }) => ({ ...rest, cost: price }), 3],
-    ['deletes the new name', ({ cost: _cost, ...rest }) => rest, undefined],
-    ['deletes the old name', ({ price: _price, ...rest }) => rest, undefined],
+    ['clears the new name', (row) => ({ ...row, cost: undefined }), undefined],
+    ['clears the old name', (row) => ({ ...row, price: undefined }), undefined],
     ['prefers the new name', (row) => ({ id: row['id'], cost: row['cost'] ?? cents(row['price']) }), 300],
     ['parses the old row', (row) => z.strictObject({ id: z.string(), price: amount }).parse(row), 3],
     ['parses the new row', (row) => z.strictObject({ id: z.string(), cost: amount }).parse(row), 3],

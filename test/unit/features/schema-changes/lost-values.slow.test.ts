@@ -75,6 +75,14 @@ describe.each([false, true])('a field that one branch of a union loses (snapshot
     expect(await run({ ...renamed, ...moving }, all)).toEqual(converted);
   });
 
+  it('must stay in the result for the branch that still defines it', async () => {
+    const { run } = await stored();
+    const moving = (ofBank: Row) => onPay(({ t, ref }) => (t === 'card' ? { t, token: ref } : { t, ...ofBank }));
+    await expect(run({ ...renamed, ...moving({}) })).rejects.toMatchObject(leftOut('users.pay.ref'));
+    const cleared = await run({ ...renamed, ...moving({ ref: undefined }) }, all);
+    expect(cleared).toEqual([converted[0], { id: 'b', pay: { t: 'bank' } }]);
+  });
+
   it('is found in lists, and below the branch', async () => {
     const { run } = releaseFolder(savesSnapshots);
     const release = (name: string) => {
@@ -118,28 +126,25 @@ describe.each([false, true])('a new step that leaves out a defined field (snapsh
     ['in all rows', onlyId],
     ['in one row', (row) => (row['id'] === 'ada' ? row : onlyId(row))],
     ['after another step', (row) => ({ ...row }), onlyId],
+    ['after parsing the row', (row) => onlyId(z.object({ id: z.string(), mail: z.string() }).parse(row))],
+    ['by destructuring', ({ mail: _mail, ...rest }) => rest],
+    ['by deleting it', (row) => Reflect.deleteProperty(row, 'mail') && row],
+    ['after using a copy', (row) => ({ id: `${String(row['id'])}${String(structuredClone(row)['mail'])}` })],
   ])('is refused if it does so %s', async (_, ...given) => {
     const { run, log, bytes } = await stored();
     const before = bytes();
     const next = { ...release, ...steps(...given) };
     await expect(run(next)).rejects.toMatchObject(leftOut('users.mail'));
     expect((await planRelease({ ...(next as typeof release), log })).problems).toEqual([
-      refusal('or return it as `undefined`').message,
+      refusal('on purpose, return it as `undefined`').message,
     ]);
     expect(bytes()).toBe(before);
   });
 
   it.each<[string, Step, string | undefined]>([
     ['passes it on', (row) => ({ ...row }), 'a'],
-    ['destructures it', ({ mail: _mail, ...rest }) => rest, undefined],
+    ['parses the row, and returns it', (row) => z.object({ id: z.string(), mail: text }).parse(row), 'a'],
     ['returns it as undefined', ({ id }) => ({ id, mail: undefined }), undefined],
-    ['deletes it', (row) => Reflect.deleteProperty(row, 'mail') && row, undefined],
-    [
-      'reads it for one row',
-      (row) => (row['id'] === 'bob' ? { id: 'bob', mail: row['mail'] } : onlyId(row)),
-      undefined,
-    ],
-    ['uses a copy', (row) => ({ id: `${String(row['id'])}${String(structuredClone(row)['mail'])}` }), undefined],
   ])('opens if it %s', async (_, step, mail) => {
     const { run } = await stored();
     expect(
@@ -185,6 +190,15 @@ describe.each([false, true])('a new step that leaves out a defined field (snapsh
     });
     await expect(run(onCars((old) => old.map(({ n }) => ({ n }))))).rejects.toMatchObject(leftOut('users.cars.plate'));
     expect((await run(onCars(change), all))[0]!['cars']).toHaveLength(length);
+  });
+
+  it('may move an object that has the field', async () => {
+    const { run } = releaseFolder(savesSnapshots);
+    const address = z.object({ note: text });
+    const addresses = users({ home: address, work: address });
+    await run(addresses, put('users', { id: 'a', home: { note: 'n' }, work: {} }));
+    const swapping = steps(({ id, home, work }) => ({ id, home: work, work: home }));
+    expect(await run({ ...addresses, ...swapping }, all)).toEqual([{ id: 'a', home: {}, work: { note: 'n' } }]);
   });
 
   it('may replace a value by another branch of its union', async () => {
