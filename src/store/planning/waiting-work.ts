@@ -14,7 +14,7 @@ import type { DeliveryRow } from '../../features/effects/outbox-tables.js';
 import { optionText } from '../../features/schema-changes/stored-names.js';
 import { checkDefinitionsOf } from '../../features/timers/fire-timer.js';
 import { nextTimeOf } from '../../features/timers/next-time.js';
-import type { TimerRow } from '../../features/timers/timer-row.js';
+import { commandOfTimer, type TimerRow } from '../../features/timers/timer-row.js';
 import type { TimerParts } from '../../features/timers/timers-feature.js';
 import type { UnknownTables } from '../../log/format/unknown-tables.js';
 import { messageOf } from '../../platform/error-message.js';
@@ -71,8 +71,26 @@ export function deliveryWork(row: DeliveryRow, { outbox }: Pick<FullSettings, 'o
 /** Handlers, projections and limits are not tried, because they depend on the state at the due time. */
 export function timerWork(row: TimerRow, now: number, settings: TimerParts['settings']): Work {
   const { timerKey: key, type, at } = row;
-  const check = () => [checkDefinitionsOf(row, settings), nextTimeOf(row, Math.max(now, at), settings.repeats)];
+  const check = (): unknown => {
+    try {
+      checkDefinitionsOf(row, settings);
+    } catch (error) {
+      throw withInputAdvice(error, row);
+    }
+    return nextTimeOf(row, Math.max(now, at), settings.repeats);
+  };
   return { table: TIMERS_TABLE, key, type, name: `timers:${nameOfId(type)}`, check };
+}
+
+/** Says how to change the input of a command, if the error is about an input that the schema does not accept. */
+function withInputAdvice(error: unknown, row: TimerRow): unknown {
+  const name = commandOfTimer(row);
+  if (name === undefined || !(error instanceof MemoirError)) return error;
+  if (error.code !== 'UnknownField' && error.code !== 'RowInvalid') return error;
+  const advice =
+    `To change the input of ${name}, raise its \`version\`, and convert the old input in \`upcasts\`: ` +
+    `{ ${row.version}: { codec: OldInput, to } }. A field that it no longer uses can also stay as an optional one`;
+  return new MemoirError(error.code, `${error.message}. ${advice}`, { cause: error });
 }
 
 export function* waitingTimers(state: WorkState, settings: FullSettings): Generator<Work> {

@@ -245,6 +245,20 @@ describe('a new release', () => {
     });
   });
 
+  it('says how to remove a field from the input, and accepts both ways', async () => {
+    const taking = (input: z.ZodType<object>, options = {}) => {
+      const handled = command(input, (tx) => void tx.cancelled.put({ id: 'all', times: 1 }), options);
+      return { ...base, commands: { cancel: handled } };
+    };
+    const versioned = taking(z.object({}), { version: 2, upcasts: { 1: { codec: Order, to: () => ({}) } } });
+    for (const next of [taking(Order.partial()), versioned]) {
+      const { run } = releaseFolder();
+      await run(first, set);
+      await expect(run(taking(z.object({})))).rejects.toThrow(/raise its `version`.*`upcasts`: \{ 1: .*optional/);
+      expect(await run(next, fire, times)).toEqual({ all: 1 });
+    }
+  });
+
   it.each(['a', 'rejected'])('can remove the old name of a repeating command that has fired: %s', async (id) => {
     const { run } = releaseFolder();
     await run(first, (store) => store.transact((tx) => schedule(tx as never, cancel, { id }, { at: 0, repeat: 5000 })));
