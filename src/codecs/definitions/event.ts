@@ -24,7 +24,7 @@ export interface EventCodec<D, W = unknown> extends Codec, Takes<W> {
 
 /** Options for reading an event type from older logs, and for erasing it. */
 export interface EventOptions<D> {
-  /** Former names of the type. */
+  /** Former names of the type. A field whose only value is the type's name, as with `eventsOf`, is renamed too. */
   readonly aliases?: readonly string[];
   /**
    * Former names and defaults of fields, for reading older events. The keys are field names or paths (`address.zip`).

@@ -3,17 +3,22 @@ import { ValueError } from '../bytes/value-error.js';
 import type { Row } from '../definitions/index-definition.js';
 import type { ResolvedDefinition } from '../schema-history/resolved-definition.js';
 import type { FieldNode } from '../schema-history/field-node.js';
-import { findIdentity, type Identity } from '../schema-history/schema-history.js';
+import { findIdentity, hasName, type Identity } from '../schema-history/schema-history.js';
 import { dereference } from '../shapes/named-shapes.js';
 import type { FieldShape, RecordShape, Shape, UnionShape } from '../shapes/shape.js';
 import { matchesShape } from '../shapes/union-branch.js';
 import { cloneData, getOwn, isPlainObject, plainObjectClass, setOwn, toSmallInteger } from '../values/plain-data.js';
 import { plainFromJson, plainToJson } from '../values/plain-json.js';
+import { plainConverter } from './plain-conversion.js';
 import { isOmitted, type UnknownValue } from './unknown-values.js';
 
 export interface FromIdsOptions {
   /** Applies the `drop` options of only the releases before this index. Default: all releases. */
   readonly dropsBefore?: number;
+  /** The release that has written the rows. Default: one that knew no defaults inside plain data. */
+  readonly writtenBy?: number;
+  /** True if the writer has allowed any number where the reader has an integer. */
+  readonly isNarrowing?: boolean;
   /** True to leave a value as it is if it does not fit, instead of throwing. */
   readonly isLenient?: boolean;
   /** True to throw for a field that no definition of this version has had, instead of keeping it. */
@@ -51,7 +56,7 @@ interface Run {
   readonly path: (string | number)[];
   unknown: UnknownValue[];
   isLenient: boolean;
-  mismatch: { readonly path: Run['path']; readonly describe: () => string } | undefined;
+  mismatch: { readonly path: Run['path']; readonly describe: () => string; isTag?: true } | undefined;
 }
 
 type Convert = (value: unknown, run: Run) => unknown;
@@ -106,9 +111,17 @@ class Converters {
         const items = shape.items.map((item) => this.of(item, node));
         return listOf((i) => items[i]!, items.length);
       }
-      case 'plain':
-        return withoutOmitted;
+      case 'plain': {
+        const notes = this.#reader.plainNotesAt(node);
+        if (notes.length === 0) return withoutOmitted;
+        const releases = { writer: this.#options.writtenBy ?? -1, reader: this.#reader.usedBy };
+        const convert = plainConverter(shape, notes, releases);
+        return (value) => convert(withoutOmitted(value));
+      }
       default:
+        // Unlike any number, an integer must fit a long of Avro, and is never −0.
+        if (shape.kind === 'int' && this.#options.isNarrowing === true)
+          return (value, run) => (Number.isSafeInteger(value) ? (value as number) + 0 : widened(shape, value, run));
         return (value, run) => (matchesShape(shape, value, node.names) ? value : widened(shape, value, run));
     }
   }
@@ -142,10 +155,13 @@ class Converters {
 
   #plan(field: FieldShape, node: FieldNode): FieldPlan {
     const reader = this.#reader;
+    const convert = this.of(field.shape, node);
+    const tag = reader.typeTagAt(node);
+    const isTypeName = (value: unknown): boolean => typeof value === 'string' && hasName(reader.identity!, value);
     return {
       ...field,
       ids: reader.idsAt(node),
-      convert: this.of(field.shape, node),
+      convert: tag === undefined ? convert : (value, run) => (isTypeName(value) ? tag : convert(value, run)),
       copied: reader.copiedIdsAt(node),
       defaultJson: reader.defaultAt(node)?.value,
       keepsOmitted: field.optional && reader.omitsOnPurpose(node),
@@ -185,7 +201,8 @@ class Converters {
     const hasChoice = branches.length - scalars.length > 1;
     const fits = branches.map((branch) => (value: unknown) => matchesShape(branch, value, node.names));
     return (value, run) => {
-      if (scalars.some((branch) => matchesShape(branch, value, node.names))) return value;
+      const mayBeNarrowed = typeof value === 'number' && this.#options.isNarrowing === true;
+      if (!mayBeNarrowed && scalars.some((branch) => matchesShape(branch, value, node.names))) return value;
       let best: { readonly value: unknown; readonly unknown: readonly UnknownValue[]; readonly i: number } | undefined;
       let deepest: Run['mismatch'];
       for (const [i, convert] of converts.entries()) {
@@ -194,7 +211,7 @@ class Converters {
         if (result !== MISMATCH && attempt.unknown.length < (best?.unknown.length ?? Infinity))
           best = { value: result, unknown: attempt.unknown, i };
         if (best?.unknown.length === 0) break;
-        if ((attempt.mismatch?.path.length ?? -1) > (deepest?.path.length ?? -1)) deepest = attempt.mismatch;
+        if (depthOf(attempt.mismatch) > depthOf(deepest)) deepest = attempt.mismatch;
       }
       if (best === undefined) {
         run.mismatch = deepest;
@@ -228,7 +245,14 @@ function mergedValueOf(object: Row, { ids, defaultJson }: FieldPlan): unknown {
 
 function fitsTag({ name, ids, convert }: FieldPlan, object: Row, run: Run): boolean {
   const value = valueOf(object, ids);
-  return value === undefined || isOmitted(value) || convertAt(name, value, convert, run) !== MISMATCH;
+  if (value === undefined || isOmitted(value) || convertAt(name, value, convert, run) !== MISMATCH) return true;
+  run.mismatch!.isTag = true;
+  return false;
+}
+
+/** How far the conversion of a branch has come. The tags of an object are checked before its other fields. */
+function depthOf(found: Run['mismatch']): number {
+  return found === undefined ? -1 : found.path.length - (found.isTag === true ? 0.5 : 0);
 }
 
 const UNFIT_DEFAULT = 'is missing, and its first default, which stays unless it gets a new name, has another type';

@@ -142,7 +142,11 @@ function rowFaults(mapping: SchemaMapping, written: RowSchema, now: CurrentRowSc
   if (isCheckedByRow && !isDerived) return [];
   // Compare even equal shapes if a projection redefines a dropped field, because its old rows lack the value.
   const compare = isDerived && !equalPlain(writer.ids, reader.ids) ? fieldIncompatibilities : shapeIncompatibilities;
-  const faults = typeFaults({ writer, reader, schema: now.schema }, 'primaryKey' in now ? 'row' : 'data', compare);
+  const isOldActivation = mapping.current.releases !== undefined && releasesOf(mapping) === undefined;
+  const sides = { writer, reader, schema: now.schema, keepsTags: isOldActivation };
+  const all = typeFaults(sides, 'primaryKey' in now ? 'row' : 'data', compare);
+  // Numbers that become integers are checked value by value.
+  const faults = isDerived || isOldActivation ? all : all.filter(({ isNarrowing }) => isNarrowing !== true);
   if (faults.length === 0 || isDerived) return faults;
   // Type mismatches reject only a new definition. If the log has already accepted it, rows are checked one by one.
   const isAccepted = reader.release < (releasesOf(mapping)?.storedCount ?? -1);
@@ -189,6 +193,15 @@ function fits(from: Side, to: Side, compare?: typeof fieldIncompatibilities): bo
 interface Sides extends Readonly<Record<'writer' | 'reader', ResolvedDefinition>> {
   /** The reader's schema, whose defaults the messages name. */
   readonly schema?: StandardSchema | undefined;
+  /** True if the tag of an event does not follow a rename of its type. */
+  readonly keepsTags?: boolean;
+}
+
+/** True if a later definition of the same version has integers where the writer's has any numbers. */
+export function narrowsNumbers(sides: Sides): boolean {
+  const { writer, reader } = sides;
+  if (writer.version !== reader.version || writer.release >= reader.release) return false;
+  return typeFaults(sides, '').some(({ isNarrowing }) => isNarrowing);
 }
 
 /** Why values of the writer's types may not fit the reader's. @param what the first part of the paths */
@@ -211,14 +224,16 @@ export function isSameKey({ writer, reader }: Sides, stored: readonly string[], 
 
 /** Matches fields by their identities. */
 function matcherAt(sides: Sides, outer: FieldNode, own: FieldNode): FieldMatcher {
-  const { writer, reader, schema } = sides;
+  const { writer, reader, schema, keepsTags = false } = sides;
   return (field, from, to) => {
     const stored = outer.ownerOf(from).fields;
     const node = own.ownerOf(to).fields.get(field.name)!;
     const withId = (id: string) => from.fields.find(({ name }) => writer.idAt(stored.get(name)!) === id);
     const written = sourceIds(reader, node).map(withId).find(Boolean);
+    const storedTag = written && reader.typeTagAt(node) && writer.typeTagAt(stored.get(written.name)!);
     return {
       written,
+      isTypeTag: storedTag !== undefined && !keepsTags,
       hasDefault: reader.defaultAt(node)?.value !== undefined,
       schemaDefault: schema && ((path) => defaultSource(schema, path.split('.').slice(1))),
       inner: written === undefined ? undefined : matcherAt(sides, stored.get(written.name)!, node),

@@ -8,6 +8,7 @@ export function isUnchanged(writer: ResolvedDefinition, reader: ResolvedDefiniti
     writer.identity === reader.identity &&
     isSameShape(writer.row, reader.row) &&
     JSON.stringify(writer.ids) === JSON.stringify(reader.ids) &&
+    (writer.usedBy === reader.usedBy || !reader.hasPlainNotes) &&
     [writer, reader].every((side) => side.optionalWithDefault.every((node) => side.omitsOnPurpose(node)))
   );
 }

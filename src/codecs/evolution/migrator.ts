@@ -84,8 +84,8 @@ function finisher(result: ResolvedDefinition, reader: ResolvedDefinition, now: C
     fields.some((field) => field.dropped !== undefined || hasDrops(field.fields));
   const isAsDefined =
     isOnlyDefinition && isUnchanged(result, reader) && !reader.hasFieldHistory && !hasDrops(reader.identity.fields);
-  const strict = fromIds(reader, { refusesForeignFields: true });
-  const keeping = fromIds(reader);
+  const strict = fromIds(reader, { refusesForeignFields: true, writtenBy: result.usedBy });
+  const keeping = fromIds(reader, { writtenBy: result.usedBy });
   return ({ row, unknown }: ConvertedRow): ConvertedRow => {
     try {
       // The step may return its argument, so copy it to strip the non-enumerable alternative field names.

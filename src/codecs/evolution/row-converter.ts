@@ -5,6 +5,7 @@ import type { Key } from '../keys/key.js';
 import type { ResolvedDefinition } from '../schema-history/resolved-definition.js';
 import type { CurrentRowSchema, CurrentTableSchema } from './current-schema.js';
 import { fromIds, valueOf, type ConvertedRow } from './from-ids.js';
+import { narrowsNumbers } from './incompatibilities.js';
 import { migrator } from './migrator.js';
 import type { EventOrigin } from './migration-steps.js';
 import type { SchemaMapping } from './schema-mapping.js';
@@ -19,13 +20,15 @@ export function rowConverter(mapping: SchemaMapping, writer: ResolvedDefinition,
   const reader = mapping.asDefined(now);
   if (writer.version < now.version) return migrator(mapping, writer, now);
   const first = toIds(writer);
-  const second = fromIds(reader);
+  const isNarrowing = narrowsNumbers({ writer, reader });
+  const second = fromIds(reader, { writtenBy: writer.usedBy, isNarrowing });
   return (row, unknown) => {
     try {
       return second(first(row, unknown));
     } catch (error) {
       if (!(error instanceof ValueError)) throw error;
-      throw mismatchError(error, now.name, keyOf(first(row, unknown), reader, now), writer.release >= reader.release);
+      const key = keyOf(first(row, unknown), reader, now);
+      throw mismatchError(error, now.name, key, { isOlder: writer.release >= reader.release, isNarrowing });
     }
   };
 }
@@ -40,27 +43,36 @@ const CORRECT_ROW =
   'To open the log anyway, use the release that wrote the row: correct or delete it if you have not yet, commit one ' +
   'more write, and call `saveSnapshot()`. Erasures, and reads that reach the old value, will still fail';
 
+const CHANGE_DEFINITIONS =
+  'If the field was renamed, give its `aliases` in the option `fields`. Otherwise change the definitions, give ' +
+  'the field a default in the option `fields`, or use `migrate`';
+
+const ALLOW_FRACTIONS =
+  'An older release allowed any number where this one has a safe integer, and memoir never rounds. Allow any number ' +
+  'again, or convert such values in a `migrate` step';
+
 function mismatchError(
   { path, message }: ValueError,
   name: string,
   key: Key | undefined,
-  isOlder: boolean,
+  { isOlder, isNarrowing }: Readonly<Record<'isOlder' | 'isNarrowing', boolean>>,
 ): MemoirError {
   const isTable = key !== undefined;
   const reason = `${isTable ? '' : 'event '}${name}: ${path.join('.')} ${message}`;
   const problem = isOlder
     ? `this release is older than the data, and cannot read one of their ${isTable ? 'rows' : 'events'}`
     : `a stored ${isTable ? 'row' : 'event'} cannot be read under these definitions`;
-  const advice = isOlder
-    ? 'Deploy the newer release again, or let this one allow the value'
-    : 'If the field was renamed, give its `aliases` in the option `fields`. Otherwise change the definitions, give ' +
-      'the field a default in the option `fields`, or use `migrate`';
-  const rest = isTable ? `, in the row ${key.map(showOutline).join(', ')}. ${advice}. ${CORRECT_ROW}` : `. ${advice}`;
+  const ofNewer = isNarrowing ? ALLOW_FRACTIONS : CHANGE_DEFINITIONS;
+  const advice = isOlder ? 'Deploy the newer release again, or let this one allow the value' : ofNewer;
+  const row = isTable ? `, in the row ${key.map(showOutline).join(', ')}` : '';
+  // A fraction is refused in the retained past, too, so correcting its row does not help.
+  const rest = isTable && !isNarrowing ? `${row}. ${advice}. ${CORRECT_ROW}` : `${row}. ${advice}`;
   return new MemoirError('SchemaIncompatible', `${problem}: ${reason}${rest}`, {
     reasons: [reason],
     path: path.join('.'),
     ...(isTable ? { table: name, key } : { event: name }),
     ...(isOlder && { reason: 'ReleaseTooOld' }),
+    ...(isNarrowing && { reason: 'CodecChanged' }),
   });
 }
 

@@ -14,6 +14,8 @@ export interface Incompatibility {
   readonly reason: string;
   /** The values were stored as plain data, without a shape. */
   readonly isAboutPlainData?: boolean;
+  /** Numbers are read as integers, which works unless a stored value has a fraction. */
+  readonly isNarrowing?: boolean;
 }
 
 /** All reasons why rows of the writer's shape cannot be read as the reader's, with paths; empty if they can. */
@@ -39,6 +41,8 @@ export type FieldMatcher = (
 ) => {
   readonly written: FieldShape | undefined;
   readonly hasDefault: boolean;
+  /** True if both fields hold the name of their event type, and so follow its renames. */
+  readonly isTypeTag?: boolean;
   /** If the field's schema has a default for writes: its source text, or `…`. It gets the field's path in messages. */
   readonly schemaDefault?: ((path: string) => string | undefined) | undefined;
   /** The matcher for the fields nested in these two fields. */
@@ -90,7 +94,7 @@ class SchemaResolution {
       return this.faults(from.item, to.item, `${path}.item`, match);
     if (from.kind === to.kind || isPromotable(from.kind, to.kind)) return [];
     const reason = `${path}: was written as ${describe(from)}, which cannot be read as ${describe(to)}`;
-    return [{ reason, isAboutPlainData }];
+    return [{ reason, isAboutPlainData, isNarrowing: from.kind === 'number' && to.kind === 'int' }];
   }
 
   /**
@@ -106,7 +110,10 @@ class SchemaResolution {
     );
     const tags = tagsOf(from, this.writers);
     const sameTags = alike.find((branch) => tags !== '' && tagsOf(branch, this.readers) === tags);
-    return holding ?? namesake[0] ?? sameTags ?? (alike.length === 1 ? alike[0] : undefined);
+    const isNarrower = (branch: Shape) => this.faults(from, branch, '', match).every((one) => one.isNarrowing);
+    return (
+      holding ?? namesake[0] ?? sameTags ?? branches.find(isNarrower) ?? (alike.length === 1 ? alike[0] : undefined)
+    );
   }
 
   #once(
@@ -128,7 +135,7 @@ class SchemaResolution {
     const removed = from.fields.filter((field) => !matched.has(field));
     return to.fields.flatMap((field, i) => {
       const at = `${path}.${field.name}`;
-      const { written, hasDefault, schemaDefault, inner = byName } = matches[i]!;
+      const { written, hasDefault, isTypeTag, schemaDefault, inner = byName } = matches[i]!;
       const isSpared = field.optional || hasDefault;
       const advice = (alternative = ''): string => defaultAdvice(at, schemaDefault?.(at), alternative);
       if (written === undefined) {
@@ -142,7 +149,7 @@ class SchemaResolution {
         written.optional && !isSpared
           ? [{ reason: `${at}: is required but may be missing in the stored rows: ${advice()}` }]
           : [];
-      return [...may, ...this.faults(written.shape, field.shape, at, inner)];
+      return isTypeTag === true ? may : [...may, ...this.faults(written.shape, field.shape, at, inner)];
     });
   }
 

@@ -35,7 +35,7 @@ export function stepInput(
   // Apply only drops that precede the step's release, because the step may read a field that is dropped from then on.
   const [next] = versions.filter((one) => one.version > version).sort((a, b) => a.since - b.since);
   const first = isStored ? toIds(source) : resultToIds(source);
-  const second = fromIds(last, { dropsBefore: next?.since ?? Infinity, isLenient: true });
+  const second = fromIds(last, { dropsBefore: next?.since ?? Infinity, isLenient: true, writtenBy: source.usedBy });
   const isAsShown = isStored && isUnchanged(source, last) && !last.hasFieldHistory;
   // The step may have been written for a version of memoir that gave it all stored fields.
   const isOlderThanRecord = history.releases.slice(0, next?.since).every(({ isInferred }) => isInferred);

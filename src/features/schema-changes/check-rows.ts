@@ -3,6 +3,7 @@
 import { ValueError } from '../../codecs/bytes/value-error.js';
 import type { EventDefinition } from '../../codecs/definitions/event.js';
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
+import { narrowsNumbers } from '../../codecs/evolution/incompatibilities.js';
 import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import { TraversalLimits } from '../../codecs/values/traversal-limits.js';
 import type { AnyBatch } from '../../log/batch.js';
@@ -41,8 +42,8 @@ export async function checkLoadedRows({ engine, releases }: LoadedState, setting
 }
 
 /**
- * Reads the whole log if a field has a new custom codec or an event type a new step, since opening has read only the
- * newest batches.
+ * Reads the whole log if a field has a new custom codec or has become an integer, or if an event type has a new step,
+ * since opening has read only the newest batches.
  */
 export async function checkPastValues(
   { settings }: CheckedParts,
@@ -52,12 +53,11 @@ export async function checkPastValues(
   const { releases } = settings;
   const written = releases?.found.newest;
   const codecs = hasCheckedCodecs ? [] : (releases?.own.writer?.codecs ?? []);
-  const hasSteps = [...settings.events.values()].some(({ migrations }) => migrations.length > 0);
-  if (written === undefined || (codecs.length === 0 && !hasSteps) || log.floor > log.head) return;
+  if (written === undefined || log.floor > log.head) return;
   const current = currentSchema(settings);
   const mapping = SchemaMapping.of(written, current);
   const migrated = migratedEventTypes(mapping, settings.events);
-  if (migrated.size === 0 && !hasNewCodecs(mapping, codecs)) return;
+  if (migrated.size === 0 && !hasNewCodecs(mapping, codecs) && !hasNewIntegers(mapping)) return;
   const { skippedEvents: _, ...options } = logReadOptions(settings, log, current);
   const decode = entryDecoder(options);
   const slice = new TimeSlice(platform);
@@ -71,6 +71,16 @@ export async function checkPastValues(
     }
     if (slice.isDue()) await slice.pause();
   }
+}
+
+function hasNewIntegers(mapping: SchemaMapping): boolean {
+  const { tables, events = [] } = mapping.current;
+  return [...tables.filter(({ isDerived }) => isDerived !== true), ...events].some((now) => {
+    const stored = mapping.storedAs(now);
+    return (
+      stored !== undefined && narrowsNumbers({ writer: mapping.asWritten(stored), reader: mapping.asDefined(now) })
+    );
+  });
 }
 
 /**

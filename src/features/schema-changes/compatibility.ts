@@ -44,6 +44,8 @@ export function describeSchema<const S extends Tables>(source: SchemaSource<S>):
  * A single store on a folder accepts any change to a table without a current or retained row. It scans the log once to
  * check. Shared logs, tenants and nodes refuse such a change, since another process may write a row.
  *
+ * A number may become an integer. `openStore` and `planRelease` also check that no stored value has a fraction.
+ *
  * @param older the text that {@link describeSchema} returned, or the schema itself
  * @param newer the present schema
  * @returns all incompatibilities, or an empty array; it does not run `migrate`, so it cannot find errors there

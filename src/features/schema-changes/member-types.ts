@@ -13,6 +13,14 @@ export function typeOf(node: FieldNode): string {
   return textOf(shapesAt(node), node.names);
 }
 
+/** True if the second type has integers where the first one has numbers, and allows nothing new. */
+export function isNarrowed(old: FieldNode, now: FieldNode): boolean {
+  const wordsOf = (node: FieldNode): Set<string> => new Set(typeOf(node).split(/[ |,()[\]]+/));
+  const before = wordsOf(old);
+  const after = wordsOf(now);
+  return before.has('number') && after.has('int') && after.difference(before).isSubsetOf(new Set(['int']));
+}
+
 /** True if the second type is the first one, or only allows more values and has more optional fields. */
 export function isSameOrWider(old: FieldNode, now: FieldNode): boolean {
   const hasOldFields = [...old.fields].every(([name, field]) => {

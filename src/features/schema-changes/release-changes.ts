@@ -7,7 +7,7 @@ import type { Identity, Kind } from '../../codecs/schema-history/schema-history.
 import type { RowSchema } from '../../codecs/schema/store-schema.js';
 import { EVENTS_TABLE, systemTable } from '../../codecs/schema/table-roles.js';
 import { dereference } from '../../codecs/shapes/named-shapes.js';
-import { isOptional, typeOf } from './member-types.js';
+import { isNarrowed, isOptional, typeOf } from './member-types.js';
 
 /**
  * How a change affects the previous release of your application. `safe`: that release works and loses no data.
@@ -41,6 +41,8 @@ export function changeOf(description: string, safety: Safety = 'safe', note?: st
 
 const DROP_NOTE = 'its values are gone for good: the older release finds it empty, and stops if it is running';
 const NEEDED_NOTE = 'the older release needs it, and is refused once a row lacks it';
+const VALUE_NOTE = 'the older release is refused once it meets a value that it does not allow';
+const FRACTION_NOTE = 'the older release reads all values, but if it writes a fraction, this one is refused';
 const MERGE_NOTE = 'the older release defines both, and is refused';
 
 /**
@@ -131,9 +133,12 @@ class Comparison {
   #field(sides: Sides, old: FieldNode, now: FieldNode): void {
     const field = `the field ${sides.name}${now.path}`;
     if (old.name !== now.name) this.#add(`renames the field ${sides.name}${old.path} to ${now.name}`);
-    const note = 'the older release is refused once it meets a value that it does not allow';
-    if (typeOf(old) !== typeOf(now))
+    const isTypeTag = sides.writer.typeTagAt(old) !== undefined && sides.reader.typeTagAt(now) !== undefined;
+    const note = isNarrowed(old, now) ? FRACTION_NOTE : VALUE_NOTE;
+    if (typeOf(old) !== typeOf(now) && !isTypeTag)
       this.#add(`changes ${field} from ${typeOf(old)} to ${typeOf(now)}`, 'limited', note);
+    for (const { path, alias } of sides.reader.plainNotesAt(now).filter(({ since }) => since >= this.#since))
+      this.#add(alias === undefined ? `adds ${field}.${path}` : `renames ${alias} to ${field}.${path}`);
     if (isRequired(old, sides.writer) && isOptional(now))
       this.#add(`makes ${field} optional`, 'limited', 'the older release is refused once a row lacks it');
     if (isOptional(old) && !isOptional(now)) this.#add(`makes ${field} required`);
