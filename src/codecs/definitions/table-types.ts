@@ -219,6 +219,11 @@ export interface TableOptions<R, P, I> {
   readonly aliases?: readonly string[];
   /** Former names and defaults of fields, for reading older rows. The keys are field names or paths (`address.zip`). */
   readonly fields?: NoInfer<{ readonly [F in Names<R>]?: FieldNotes<Input<R[F]>> } & NestedNotes<Names<R>>>;
+  /**
+   * The number of the table's last `migrate` step. A client sees no steps, so it needs this to tell whether it is older
+   * than the server: with another version, it gets no rows of the table, and asks for a reload. Default: 1.
+   */
+  readonly version?: number;
   /** The maximum number of rows in the table, and their maximum total size. Default: no limits. */
   readonly limits?: Quota;
   /**

@@ -40,6 +40,8 @@ export interface TableDefinition extends TableConstraints {
   readonly shape: Shape;
   /** Former names of the table. */
   readonly aliases: readonly string[];
+  /** The option `version`. Undefined for 1. */
+  readonly version?: number | undefined;
   readonly primaryKey: readonly string[];
   /** True if the values of the primary key are immutable, unlike Dates. */
   readonly isKeyImmutable: boolean;
@@ -125,6 +127,7 @@ export function defineTable({ codec: given, schema, validate }: ReadSchema, opti
     schema,
     shape: withFieldOptions(shape, options.fields, fields),
     aliases: options.aliases === undefined ? [] : checkAliases('aliases', options.aliases),
+    version: checkVersion(options.version),
     primaryKey,
     isKeyImmutable: primaryKey.every((field) => isImmutable(fields.byName.get(field)!)),
     hasMutableValues: hasKind(shape, ['date', 'bytes', 'plain']),
@@ -181,6 +184,12 @@ function checkPrimaryKey(value: unknown, fields: RowFields): readonly string[] {
   }
   if (new Set(names).size < names.length) throw invalid(PRIMARY, 'names a field twice');
   return Object.freeze([...(names as readonly string[])]);
+}
+
+function checkVersion(value: unknown = 1): number | undefined {
+  if (typeof value !== 'number' || !Number.isSafeInteger(value) || value < 1)
+    throw invalid('version', `must be a whole number from 1, got ${show(value)}`);
+  return value === 1 ? undefined : value;
 }
 
 /** Validates the name of the field that says when a row expires. @throws `DefinitionInvalid` */

@@ -19,36 +19,37 @@ export interface WireTable {
   readonly aliases?: readonly string[] | undefined;
   /** The version of the table that a server first reported to this client. */
   readonly version?: number | undefined;
-  /** The JSON of the primary key, the references and the shape of the rows. */
+  /** The JSON of the primary key, the references, the shape of the rows and the option `version`. */
   readonly description?: string | undefined;
 }
 
 /** The parts of a table's definition on which rows and queries depend. */
-export type Described = Pick<TableDefinition, 'primaryKey' | 'shape'> & {
+export type Described = Pick<TableDefinition, 'primaryKey' | 'shape' | 'version'> & {
   readonly references: readonly { readonly name: string; readonly fields: readonly string[] }[];
 };
 
 /** The properties that go into a digest, in a fixed order. Defaults are omitted, since their values may be hidden. */
-const PROPERTIES = 'primaryKey references kind name fields shape optional item items branches values bigint'.split(' ');
+const PROPERTIES =
+  'primaryKey references kind name fields shape optional item items branches values bigint version'.split(' ');
 
 /** 96 bits of SHA-256. */
 export function digestOfText(text: string): string {
   return sha256(new TextEncoder().encode(text)).toHex().slice(0, 24);
 }
 
-export function digestOfTable({ primaryKey, references, shape }: Described): string {
-  return digestOfText(JSON.stringify({ primaryKey, references, shape }, PROPERTIES));
+export function digestOfTable({ primaryKey, references, shape, version }: Described): string {
+  return digestOfText(JSON.stringify({ primaryKey, references, shape, version }, PROPERTIES));
 }
 
-/** Describes a client's table for a request, without the `version`, which only a server can supply. */
+/** Describes a client's table for a request, without the member `version`, which a server supplies. */
 export function describeTable(name: string, table: Table): WireTable {
   const definition = definitionOf(name, table);
-  const { primaryKey, references, aliases } = definition;
+  const { primaryKey, references, aliases, version } = definition;
   const shape = withNestedAliases(definition);
   return {
     digest: digestOfTable(definition),
     aliases: aliases.length === 0 ? undefined : aliases,
-    description: JSON.stringify({ primaryKey, references, shape }, [...PROPERTIES, 'aliases', 'nested']),
+    description: JSON.stringify({ primaryKey, references, shape, version }, [...PROPERTIES, 'aliases', 'nested']),
   };
 }
 

@@ -10,8 +10,10 @@ type Json = Readonly<Record<string, unknown>>;
 /** Reads the description of a client's table; undefined if it is invalid. */
 export function readDescription(text: string): Described | undefined {
   try {
-    const { primaryKey, references, shape } = JSON.parse(text) as Json;
+    const { primaryKey, references, shape, version } = JSON.parse(text) as Json;
+    if (version !== undefined && typeof version !== 'number') return undefined;
     return {
+      version,
       primaryKey: readNames(primaryKey),
       references: (references as readonly Json[]).map(({ name, fields }) => ({
         name: readName(name),

@@ -48,7 +48,7 @@ export class ClientDefinitions {
 
   /** Call when a stream starts, or its subscriptions change. */
   noteStart({ versions = {} }: SyncStart): void {
-    // A client cannot see `migrate` steps, so it adopts the first version that a server reports for each table.
+    // A table may lack the option `version`, so the client also adopts the first version that a server reports for it.
     this.#versions = new Map([...Object.entries(versions), ...this.#versions]);
   }
 

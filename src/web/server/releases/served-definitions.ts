@@ -1,3 +1,4 @@
+import type { Warn } from '../../../platform/warnings.js';
 import { digestOfTable, type TableHistory } from '../../protocol/definitions.js';
 import type { Policy } from '../access/policy.js';
 import type { TableDefinition } from '../../../core/facade.js';
@@ -31,6 +32,17 @@ export function servedDefinitions({ tables, allTables }: Policy, like?: ServedDe
     return { name, table, digest: digestOfTable(table), history, references };
   });
   return new Map(definitions.map((one) => [one.name, one]));
+}
+
+/** Warns of each table with `migrate` steps whose clients cannot tell which of the steps they know. */
+export function warnOfMissingVersions(definitions: ServedDefinitions, warn: Warn): void {
+  for (const { name, table, history } of definitions.values()) {
+    if (history.version === 1 || table.version !== undefined || table.foldedFrom !== undefined) continue;
+    const message = (): string =>
+      `${name} has \`migrate\` steps, but no \`version\`, so a cached page of an older release can misread its rows: ` +
+      `pass \`version: ${history.version}\` to its \`table\``;
+    warn('VersionMissing', { table: name, path: `tables.${name}.version` }, message);
+  }
 }
 
 /** The history of a table, in which the fields that `topN` copies have the former names of the source's fields. */

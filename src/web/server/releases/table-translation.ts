@@ -42,7 +42,10 @@ export class TableTranslation {
 
   /** False if a `migrate` step lies between the two versions, after which the same fields can mean something else. */
   get #hasSameVersion(): boolean {
-    return this.#version === undefined || this.#version === this.served.history.version;
+    const { table, history } = this.served;
+    if (this.definition.version !== table.version) return false;
+    // Without the option `version`, the client knows only the version that a server has first reported to it.
+    return table.version !== undefined || this.#version === undefined || this.#version === history.version;
   }
 
   /** @throws `ProblemError` if the client can get no row of the table */

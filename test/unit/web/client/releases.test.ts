@@ -15,6 +15,59 @@ const cardsOf = (props: t.Props, options: object = {}): Tables => ({
   cards: table(t.strict(props), { primaryKey: 'id', ...options }),
 });
 
+describe('a page that loads after a `migrate` step which keeps the types', () => {
+  const migrate = { cards: { 2: (row: object) => row } };
+  const current = cardsOf(fields, { version: 2 });
+  const rows = { cards: [card] };
+
+  it.each([
+    ['has the same fields', tables],
+    ['lacks a field', cardsOf({ id: t.string, title: t.string })],
+  ])('asks for a reload if it is older, and %s', async (_, older) => {
+    const { client } = openTab(older as typeof tables, deploy(current, rows, { migrate }).handler);
+    const seen = watch(client.live(query('cards')));
+    await expect.poll(() => client.status.needs).toBe('reload');
+    await expect(client.query(query('cards'))).rejects.toMatchObject({ problem: { reason: 'DefinitionsDiffer' } });
+    expect(seen.all.flatMap(({ value }) => value)).toEqual([]);
+  });
+
+  it.each([
+    ['the same fields', current],
+    ['fewer fields', cardsOf({ id: t.string, title: t.string }, { version: 2 })],
+  ])('gets the rows if it has the version and %s', async (_, own) => {
+    const { client } = openTab(own, deploy(current, rows, { migrate }).handler);
+    const seen = watch(client.live(query('cards')));
+    await expect.poll(() => seen.last().value).toMatchObject([{ title: 'hello' }]);
+    expect(client.status.needs).toBeUndefined();
+  });
+
+  it('gets no rows from an older server, and goes on with a newer one', async () => {
+    const other = { other: tables.cards };
+    const { client, moveTo } = openTab({ ...current, ...other }, deploy({ ...tables, ...other }, rows).handler);
+    const unchanged = watch(client.live(queryOn(other)('other')));
+    await expect.poll(() => unchanged.last().isLoading).toBe(false);
+    await expect(client.query(query('cards'))).rejects.toMatchObject({ problem: { reason: 'DefinitionsDiffer' } });
+    moveTo(deploy({ ...current, ...other }, rows, { migrate }).handler);
+    const seen = watch(client.live(query('cards')));
+    await expect.poll(() => seen.last().value).toEqual([card]);
+  });
+
+  it('is the reason for a warning if the table has no `version`', async () => {
+    const onError = vi.fn<(error: unknown) => void>();
+    deploy(current, rows, { migrate, onError });
+    const { client } = openTab(tables, deploy(tables, rows, { migrate, onError }).handler);
+    expect(await client.query(query('cards'))).toEqual([card]);
+    expect(onError.mock.calls).toMatchObject([[{ reason: 'VersionMissing', table: 'cards' }]]);
+  });
+
+  it('cannot meet a server whose `version` was not raised with a step', () => {
+    const steps = { cards: { ...migrate.cards, 3: (row: object) => row } };
+    expect(() => deploy(current, rows, { migrate: steps })).toThrow('must be 3, the number of its last step');
+    expect(() => cardsOf(fields, { version: 0 })).toThrow('must be a whole number from 1');
+    expect(() => deploy(current, rows)).not.toThrow();
+  });
+});
+
 describe('an open tab', () => {
   const { title: _title, ...untitled } = fields;
   const renamed = { fields: { name: { aliases: ['title'] } } };
