@@ -129,8 +129,14 @@ export function currentSchema({
   const tables = [...definitions].map(([name, definition]): CurrentTableSchema => {
     const { primaryKey, bare, shape: row, aliases, normalize, schema } = definition;
     const upcasts = checkMigrationSteps(`migrate.${name}`, (migrate as Readonly<Record<string, unknown>>)[name]);
+    const last = upcasts.length + 1;
+    if (last > 1 && (definition.version ?? last) !== last)
+      throw invalid(
+        `tables.${name}.version`,
+        `must be ${last}, the number of its last step, got ${definition.version}`,
+      );
     const isDerived = projections.some((projection) => projection.tables.has(name));
-    return { name, primaryKey, bare, version: upcasts.length + 1, row, aliases, upcasts, normalize, schema, isDerived };
+    return { name, primaryKey, bare, version: last, row, aliases, upcasts, normalize, schema, isDerived };
   });
   const types = eventsToday(events);
   for (const { name, row } of tables) notesOf(row, `tables.${name}`);
