@@ -1,6 +1,7 @@
 import { measureRows } from '../engine/tables/row-size.js';
 import { oldestOrphanAt } from '../features/effects/missing-effects.js';
 import { memoryStats, totalBytes } from '../features/memory-budget/memory-estimate.js';
+import { effectsWithMissedEvents } from '../log/system-catalog/missed-events.js';
 import { MemoirError } from '../platform/errors.js';
 import { platform } from '../platform/platform.js';
 import { STUCK_MS as REPORTED_AFTER_MS } from '../platform/scheduling/hang-watch.js';
@@ -205,11 +206,12 @@ export class ResidentStore {
   #leftBy(hasOrphans: boolean): number | undefined {
     const { number, listed } = this.#settings.releases.order;
     if (number === Infinity) return undefined;
-    const { settings, leftTimers } = this.#internals.parts;
+    const { settings, leftTimers, metadata } = this.#internals.parts;
     // During a rolling deploy, the store knows of a release that has started after this process.
     const { release, history } = settings.releases!.of();
     const isOlder = number < listed.at(-1)!.number || release < history.releases.length - 1;
-    return isOlder || hasOrphans || leftTimers.exist ? number : undefined;
+    const hasMissedEvents = effectsWithMissedEvents(metadata.sequences).length > 0;
+    return isOlder || hasMissedEvents || hasOrphans || leftTimers.exist ? number : undefined;
   }
 
   #dueAt(): number {

@@ -85,5 +85,6 @@ function rowsOf<R>({ engine }: FullParts, table: string): readonly R[] {
 function newerEffects({ history, newest }: FoundHistory): readonly string[] {
   const since = history.releases.slice(newest?.record?.release ?? -1);
   const [own = [], ...later] = since.map(({ handlers = [] }) => handlers.map(([effect]) => effect));
-  return later.flat().filter((effect) => !own.includes(effect));
+  const awaited = since[0]?.awaited?.map(([effect]) => effect) ?? [];
+  return [...awaited, ...later.flat()].filter((effect) => !own.includes(effect));
 }

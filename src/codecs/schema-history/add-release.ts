@@ -1,7 +1,8 @@
 import { MemoirError } from '../../platform/errors.js';
 import { schemaText, type RowSchema, type StoreSchema } from '../schema/store-schema.js';
+import { stillAwaited } from './awaited-handlers.js';
 import { digestOf, schemaDigest } from './digests.js';
-import { dropNames } from './drop-names.js';
+import { dropNames, isSpent, renewRetired } from './drop-names.js';
 import { decodedDefaultsOf, defaultText, notesOf } from './field-notes.js';
 import { ReleaseRecorder, storedShape, type Definition, type Definitions } from './release-recorder.js';
 import { emptyHistory, type Release, type SchemaHistory, type SchemaRecord } from './schema-history.js';
@@ -25,10 +26,20 @@ const historyTexts = new WeakMap<SchemaHistory, string>();
  * @throws `SchemaIncompatible` if a later release has merged two names that this one defines
  */
 export function addRelease(before: SchemaHistory, definitions: Definitions, isIncomplete = false): RecordedRelease {
-  const { tables, events = [], drop, retired, handlers, nodeRelease, isInferred, prefersOwnNames } = definitions;
+  const {
+    tables,
+    events = [],
+    drop,
+    retired,
+    handlers,
+    awaited,
+    nodeRelease,
+    isInferred,
+    prefersOwnNames,
+  } = definitions;
   const flags = [isInferred, prefersOwnNames, isIncomplete];
   const notes = [...tables, ...events].map((one) => [optionsOf(one), ...decodedDefaultsOf(one)]);
-  const options = [notes, drop, retired, handlers, nodeRelease, flags];
+  const options = [notes, drop, retired, handlers, awaited, nodeRelease, flags];
   const history = historyTexts.getOrInsertComputed(before, () => JSON.stringify(before));
   return results.get([history, schemaText(definitions), JSON.stringify(options)].join('\n'), () => {
     const result = activated(before, definitions) ?? withRelease(before, definitions, isIncomplete);
@@ -72,6 +83,7 @@ function withRelease(before: SchemaHistory, definitions: Definitions, isIncomple
   const isUnchanged = known !== undefined && JSON.stringify(ids) === JSON.stringify(known.ids ?? {});
   const history = isUnchanged ? before : recorder.history;
   if (!isUnchanged) {
+    const awaited = known === undefined ? stillAwaited(history, definitions.awaited ?? [], handlers, drop) : [];
     history.releases.push({
       schema,
       ...(options !== undefined && { options }),
@@ -79,14 +91,22 @@ function withRelease(before: SchemaHistory, definitions: Definitions, isIncomple
       ...(definitions.isInferred === true && { isInferred: true }),
       ...(Object.keys(ids).length > 0 && { ids }),
       ...(handlers.length > 0 && { handlers }),
+      ...(awaited.length > 0 && { awaited }),
     });
   }
   // If this release wrote the log last with an older memoir, keep `needsIds`: that version applies the same aliases.
   const last = before.releases.at(-1);
   if (!isUnchanged && last?.isInferred === true && last.schema === schema && Object.keys(ids).length === 0)
     history.needsIds = before.needsIds;
-  if (known === undefined) dropNames(drop, { history, defined: recorder.defined, retired, isIncomplete });
-  if (number !== undefined) return activated(history, definitions)!;
+  const parts = { history, defined: recorder.defined, retired, isIncomplete };
+  if (number !== undefined) {
+    dropNames(drop, parts);
+    return activated(history, definitions)!;
+  }
+  if (known === undefined) {
+    dropNames(drop === 'all' ? drop : drop.filter((path) => !isSpent(before, path)), parts);
+    renewRetired(parts);
+  }
   const firstWithSchema = history.releases.findIndex((one) => one.schema === schema);
   return { history, ids, firstWithSchema, release: history.releases.findIndex(isSame) };
 }

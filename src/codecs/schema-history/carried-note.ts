@@ -48,6 +48,7 @@ export function writerNoteOf(releases: Releases): WriterNote | undefined {
   return (
     writer && {
       ...writer,
+      ...(releases.requiredIndexes && { required: releases.requiredIndexes }),
       ...(derived.length > 0 && { derived: derived.sort() }),
       ...(folds.length > 0 && { folds: folds.sort(([a], [b]) => (a < b ? -1 : 1)) }),
       ...(builtWithout.length > 0 && { builtWithout: builtWithout.sort(([a], [b]) => (a < b ? -1 : 1)) }),

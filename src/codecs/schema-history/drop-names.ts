@@ -25,6 +25,25 @@ export function identitiesNamed(
   return paths.flatMap((path) => find([...tables, ...events], path));
 }
 
+/**
+ * True if `drop` no longer applies to a name, because an earlier release has dropped it. The name may only have been
+ * left in the list, so the data that it has got since must be retired before they can be dropped.
+ */
+export function isSpent(history: SchemaHistory, path: string): boolean {
+  const named = identitiesNamed(history, [path]);
+  return named.some(isDropped) && !named.some((one) => !isDropped(one) && one.mayBeDropped === true);
+}
+
+/** Lets `drop` apply again to the spent names that a release retires. */
+export function renewRetired({ history, retired }: DropParts): void {
+  const spent = retired.filter((path) => isSpent(history, path));
+  for (const identity of identitiesNamed(history, spent)) if (!isDropped(identity)) identity.mayBeDropped = true;
+}
+
+function isDropped({ dropped }: Identity): boolean {
+  return dropped !== undefined;
+}
+
 export interface DropParts {
   /** The history to mutate. Its newest release is the one with the `drop` option. */
   readonly history: SchemaHistory;

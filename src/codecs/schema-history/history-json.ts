@@ -29,7 +29,14 @@ function recordCodec(): { readonly is: (data: unknown) => boolean } {
   const Identity: t.Mixed = t.recursion('Identity', () =>
     object(
       { name: t.string, ids: texts, version: t.number },
-      { last: t.number, dropped: t.number, defaults: t.array(Default), fields: t.array(Identity), plainNotes },
+      {
+        last: t.number,
+        dropped: t.number,
+        mayBeDropped: t.boolean,
+        defaults: t.array(Default),
+        fields: t.array(Identity),
+        plainNotes,
+      },
     ),
   );
   const Version = object(
@@ -42,7 +49,7 @@ function recordCodec(): { readonly is: (data: unknown) => boolean } {
   const releases = t.array(
     object(
       { schema: t.string },
-      { options: t.string, number: t.number, isInferred: t.boolean, ids: SchemaIds, handlers },
+      { options: t.string, number: t.number, isInferred: t.boolean, ids: SchemaIds, handlers, awaited: handlers },
     ),
   );
   return t.type({

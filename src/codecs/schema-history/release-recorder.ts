@@ -10,6 +10,7 @@ import { allFieldNodes, FieldNode } from './field-node.js';
 import {
   hasName,
   idsOf,
+  type Handler,
   type Identity,
   type Ids,
   type Kind,
@@ -50,6 +51,8 @@ export interface Definitions extends StoreSchema {
   readonly prefersOwnNames?: boolean;
   /** The name of the effect and the event type of each handler. */
   readonly handlers?: readonly (readonly [effect: string, event: string])[] | undefined;
+  /** The handlers that the preceding release marks its events for. A new release takes over those that it lacks. */
+  readonly awaited?: readonly Handler[];
   /** For the writer's note, not for the history: the projections, and the names in `repeats` with `COMMANDS_NOTE`. */
   readonly projections?: readonly FoldingProjection[];
   readonly repeats?: readonly string[] | undefined;

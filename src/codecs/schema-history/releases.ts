@@ -1,6 +1,8 @@
 import { releaseTooOld } from '../../platform/errors.js';
 import type { StoreSchema } from '../schema/store-schema.js';
 import { addRelease, addUpgradingRelease, inferHistory, type RecordedRelease } from './add-release.js';
+import type { Constraint } from '../schema/writer-note.js';
+import { awaitedBy } from './awaited-handlers.js';
 import type { Definitions } from './release-recorder.js';
 import { rootIdentityOf } from './resolved-definition.js';
 import { isWrittenBy, logHistoryApplies } from './restored-history.js';
@@ -8,8 +10,8 @@ import {
   allIdentities,
   emptyHistory,
   findIdentity,
+  type Handler,
   type Identity,
-  type Release,
   type RootIdentity,
   type SchemaHistory,
   type SchemaRecord,
@@ -29,8 +31,8 @@ export interface CaughtUpHistory {
   readonly history: SchemaHistory;
   /** The history plus newer releases that the log must not record yet. Their effects still get the log's events. */
   readonly ahead?: SchemaHistory | undefined;
-  /** If a script opened the store: the main program's releases, whose effects also get the script's events. */
-  readonly program?: readonly Release[];
+  /** Further handlers that get the log's events: those that were rolled back and, for a script, the program's. */
+  readonly awaited?: readonly Handler[];
   /** The releases that the program was rolled back to. The log may not have recorded them. */
   readonly rollbacks?: readonly StoreSchema[];
 }
@@ -64,6 +66,7 @@ export class Releases {
   isSingleStore = false;
   /** The number of releases that the data had when they were opened. */
   #countAtStart = 0;
+  #requiredIndexes: readonly Constraint[] | undefined;
 
   constructor(own: Definitions) {
     this.own = own;
@@ -71,6 +74,16 @@ export class Releases {
 
   get found(): FoundHistory {
     return this.#found;
+  }
+
+  /** On a shared log: the unique indexes of a release that has opened it after this one, unless they are the same. */
+  get requiredIndexes(): readonly Constraint[] | undefined {
+    return this.#requiredIndexes;
+  }
+
+  set requiredIndexes(indexes: readonly Constraint[] | undefined) {
+    this.#requiredIndexes = indexes;
+    this.version++;
   }
 
   /** The number of releases that came before this one was opened. */
@@ -191,16 +204,13 @@ export class Releases {
     return (type.definitions[0]?.[1] ?? -1) > this.schemaNumber;
   }
 
-  /** For each effect, the event types that only later releases handle. Uses this release's type names if possible. */
+  /** For each effect, the event types that this release marks for it. Uses this release's type names if possible. */
   newerEffects(): ReadonlyMap<string, ReadonlySet<string>> {
     if (this.#newerEffects !== undefined) return this.#newerEffects;
-    const { ahead, program = [] } = this.#stored;
+    const { ahead, awaited = [] } = this.#stored;
     const resolved = ahead === undefined ? this.#resolve() : addRelease(ahead, this.own);
-    this.#newerEffects = effectsBeyond(
-      this.own,
-      resolved,
-      resolved.history.releases.slice(resolved.release + 1).concat(program),
-    );
+    const handlers = [...awaitedBy(resolved.history, resolved.release), ...awaited];
+    this.#newerEffects = effectsBeyond(this.own, resolved, handlers);
     return this.#newerEffects;
   }
 
@@ -219,12 +229,20 @@ export class Releases {
     this.version++;
   }
 
+  /** The release's definitions, with the handlers that the log's last writer has marked its events for. */
+  #withAwaited(): Definitions {
+    const { history, newest } = this.#found;
+    const last = newest?.record?.release ?? -1;
+    const awaited = last < 0 || this.own.nodeRelease !== undefined ? [] : awaitedBy(history, last);
+    return awaited.length === 0 ? this.own : { ...this.own, awaited };
+  }
+
   #resolve(schema?: RunningSchema, withDrop = true): RecordedRelease {
     const added = schema?.tableOrder.filter((name) => !this.own.tables.some((own) => own.name === name)) ?? [];
     const key = JSON.stringify([withDrop, ...added]);
     let resolved = this.#resolved.get(key);
     if (resolved !== undefined) return resolved;
-    resolved = addUpgradingRelease(this.#stored.history, this.own, isIncomplete(this.#found), withDrop);
+    resolved = addUpgradingRelease(this.#stored.history, this.#withAwaited(), isIncomplete(this.#found), withDrop);
     for (const name of added)
       resolved = withTable(
         resolved,
@@ -258,13 +276,13 @@ function changeOfMeaning(before: RecordedRelease, after: RecordedRelease): strin
   return undefined;
 }
 
-function effectsBeyond(own: Definitions, resolved: RecordedRelease, others: readonly Release[]) {
+function effectsBeyond(own: Definitions, resolved: RecordedRelease, handlers: readonly Handler[]) {
   const { history } = resolved;
   const names = new Map<Identity | undefined, string>(
     own.events?.map(({ name }) => [rootIdentityOf(name, 'events', resolved), name]),
   );
   const effects = new Map<string, Set<string>>();
-  for (const [effect, id] of others.flatMap(({ handlers = [] }) => handlers)) {
+  for (const [effect, id] of handlers) {
     const identity = findIdentity(history.events, id);
     const type = names.get(identity);
     const isOwn = own.handlers?.some((handler) => handler[0] === effect && handler[1] === type) === true;

@@ -28,9 +28,13 @@ export interface Release {
   /** True if it is known only from the schema of a file. */
   readonly isInferred?: boolean;
   readonly ids?: SchemaIds;
-  /** Its handlers, each as the name of the effect and the id of the event type. */
-  readonly handlers?: readonly (readonly [effect: string, event: string])[];
+  readonly handlers?: readonly Handler[];
+  /** The handlers that it lacks because it follows a rollback. It marks its events for them. */
+  readonly awaited?: readonly Handler[];
 }
+
+/** The name of an effect, and the id of an event type that it handles. */
+export type Handler = readonly [effect: string, event: string];
 
 /** A table, an event type or a field, under all names that it has had. */
 export interface Identity {
@@ -44,6 +48,8 @@ export interface Identity {
   last?: number;
   /** The release that has dropped it. */
   dropped?: number;
+  /** True if a release has retired it, and its name was dropped before. Only then does `drop` apply to it. */
+  mayBeDropped?: boolean;
   /** The field's defaults, at most one for each version. */
   defaults?: FieldDefault[];
   fields?: Identity[];

@@ -7,6 +7,8 @@ import { parseOrUndefined } from '../values/plain-json.js';
 
 export interface WriterNote {
   readonly constraints: readonly Constraint[];
+  /** The unique indexes of the release that has opened a shared log last, if they differ from the writer's. By ids. */
+  readonly required?: readonly Constraint[];
   /** The names of its upgrades. */
   readonly upgrades: readonly string[];
   readonly codecs?: readonly CustomCodec[];
@@ -56,7 +58,7 @@ export interface Constraint {
   readonly name: string;
   /** Empty if a function computes the keys. */
   readonly fields: readonly string[];
-  /** For a unique index: what else decides which rows collide. It is only compared for equality. */
+  /** For a unique index: what else decides which rows collide. Words, of which the first is its kind. */
   readonly rule?: string;
   /** For a reference: the table that it refers to. */
   readonly target?: string;
@@ -76,6 +78,7 @@ export function writerNoteFromJson(text: string | undefined): WriterNote | undef
   const folds = t.array(t.tuple([t.string, t.number, texts]));
   const projections = t.array(t.type({ name: t.string, tables: texts, sources: texts, events: texts }));
   const repeats = t.array(texts);
-  const optional = t.partial({ codecs, steps, derived: texts, folds, builtWithout: folds, projections, repeats });
+  const carried = { derived: texts, folds, builtWithout: folds, repeats, required: constraints };
+  const optional = t.partial({ codecs, steps, projections, ...carried });
   return t.intersection([t.type({ constraints, upgrades: texts }), optional]).is(data) ? data : undefined;
 }

@@ -29,7 +29,7 @@ export function withReleaseOrder<S extends ReleaseOrderSettings>(settings: S, lo
     return {
       history,
       ahead,
-      program: releaseOrder.programIn(ahead ?? history),
+      awaited: releaseOrder.awaitedIn(ahead ?? history),
       rollbacks: releaseOrder.rollbacksIn(history),
     };
   });

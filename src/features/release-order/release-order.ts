@@ -6,10 +6,12 @@
 // - Upgrades need the code of the running release, so catching up stops at an upgrade from a newer release.
 
 import { addRelease, addUpgradingRelease } from '../../codecs/schema-history/add-release.js';
+import { stillAwaited } from '../../codecs/schema-history/awaited-handlers.js';
 import { isIncomplete, type CaughtUpHistory, type FoundHistory } from '../../codecs/schema-history/releases.js';
 import {
   allIdentities,
   emptyHistory,
+  type Handler,
   type Release,
   type SchemaHistory,
   type SchemaRecord,
@@ -68,8 +70,23 @@ export class ReleaseOrder {
     this.lacksCurrentEffects = this.#current?.handlers?.some((one) => !handlers.has(String(one))) === true;
   }
 
+  /** The handlers of rolled-back releases that no release has had since and, for a script, those of the program. */
+  awaitedIn(history: SchemaHistory): readonly Handler[] {
+    let awaited: readonly Handler[] = [];
+    let followed: readonly Handler[] = [];
+    for (const listed of this.listed.filter(({ number }) => number <= this.number)) {
+      const { handlers = [] } = history.releases.findLast((one) => isRecordOf(listed, one)) ?? {};
+      if (this.#isAbandoned(listed)) awaited = stillAwaited(history, [...awaited, ...handlers], followed);
+      else {
+        awaited = stillAwaited(history, awaited, handlers, listed.drop);
+        followed = handlers;
+      }
+    }
+    return [...awaited, ...this.#programIn(history).flatMap(({ handlers = [] }) => handlers)];
+  }
+
   /** If a script is running, returns the program's releases, whose effects must receive the script's events. */
-  programIn({ releases }: SchemaHistory): readonly Release[] {
+  #programIn({ releases }: SchemaHistory): readonly Release[] {
     if (!this.mayBeScript) return [];
     if (this.#current?.wakes === true) {
       const fromCurrent = this.listed.slice(this.listed.indexOf(this.#current));

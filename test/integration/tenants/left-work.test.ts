@@ -50,6 +50,18 @@ describe.each(kinds)('a closed store in %s wakes up when the newer release is ba
     expect(await openedAfterPolls(newer)).toBe(1);
   });
 
+  it('if a hotfix has emitted such events, in a store that has slept through the rollback', async () => {
+    const { deploy, start } = deployer(newLogs());
+    const { sent, release } = mailing();
+    const hotfix = { tables: { ...tables, flags: rowsWith() }, events };
+    await deploy({ tables, events }, ['a'], pay);
+    await deploy(release);
+    await deploy({ tables, events });
+    await deploy(hotfix, ['a'], pay);
+    await start({ ...release, ...hotfix });
+    await until(() => expect(sent).toEqual(['Paid a']));
+  });
+
   it.each([
     ['has parked', { events: { Paid: events.Paid } }],
     ['cannot see', {}],

@@ -15,6 +15,8 @@ export interface Identity {
   readonly since: number | undefined;
   /** Its last recorded definition. */
   last?: Bound;
+  /** True if a release has retired it. A name that was dropped before needs that to be dropped again. */
+  isRetired?: boolean;
 }
 
 /** A definition with the identities that its names stand for. */
@@ -78,9 +80,15 @@ function applyDrops({ definition, identity, fields }: Bound): void {
   for (const name of definition.drop) {
     const dropped = identity.named.get(name);
     if (dropped === undefined || fields.some((field) => field.identity === dropped)) continue;
+    if (identity.ended.some((names) => names.includes(name)) && dropped.isRetired !== true)
+      throw new Undecided('it is refused if a name that it drops for the second time has data');
     const names = [...identity.named.keys()].filter((one) => identity.named.get(one) === dropped);
     for (const one of names) identity.named.delete(one);
     identity.ended.push(names);
+  }
+  for (const { name } of [...definition.removed, ...definition.dropped]) {
+    const retired = identity.named.get(name);
+    if (retired !== undefined && !definition.fields.some((field) => field.name === name)) retired.isRetired = true;
   }
   fields.forEach(applyDrops);
 }
