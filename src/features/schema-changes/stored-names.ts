@@ -6,7 +6,7 @@ import type { CurrentRowSchema, CurrentTableSchema } from '../../codecs/evolutio
 import type { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import { isSameShape } from '../../codecs/evolution/schema-resolution.js';
 import { schemaDigest } from '../../codecs/schema-history/digests.js';
-import { identitiesNamed } from '../../codecs/schema-history/drop-names.js';
+import { identitiesNamed, isSpent } from '../../codecs/schema-history/drop-names.js';
 import { allFieldNodes, type FieldNode } from '../../codecs/schema-history/field-node.js';
 import { notesOf } from '../../codecs/schema-history/field-notes.js';
 import { ResolvedDefinition } from '../../codecs/schema-history/resolved-definition.js';
@@ -246,7 +246,7 @@ function nodeOf(definition: ResolvedDefinition, field: Identity): FieldNode | un
 }
 
 /** Throws one error for all the names, with the options that account for them. @throws `SchemaIncompatible` */
-export function refuseNames(names: readonly UnaccountedName[], { current }: SchemaMapping): void {
+export function refuseNames(names: readonly UnaccountedName[], { current, history }: SchemaMapping): void {
   const [first] = names;
   if (first === undefined) return;
   const own = current.releases?.own;
@@ -300,6 +300,11 @@ export function refuseNames(names: readonly UnaccountedName[], { current }: Sche
       'To keep a field through a step, define it, and return it from the step',
       `If the step converts it, or it is not needed, pass ${dropping(lost)}`,
     );
+  for (const path of new Set(names.map(({ root, field }) => root + field)))
+    if (isSpent(history, path))
+      sentences.push(
+        `${path} was dropped before, so \`drop\` deletes its newer data only after a release has retired it`,
+      );
   const fields = { ...fieldsOf(first.kind, first.root, first.field), reason: 'NameUnaccounted', reasons } as const;
   throw new MemoirError('SchemaIncompatible', sentences.join('. '), fields);
 }
