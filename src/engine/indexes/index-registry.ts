@@ -119,7 +119,8 @@ export class IndexRegistry {
     this.maintained = builds.length === 0 ? all : [...all, ...builds];
     this.#emptyList = new InternedList([]);
     this.#lastUpdated = [];
-    this.#unique = all.slice(1).filter(({ plan }) => plan.unique);
+    const constraints = builds.filter(({ isConstraint }) => isConstraint).map(({ index }) => index);
+    this.#unique = [...all.slice(1).filter(({ plan }) => plan.unique), ...constraints];
     this.#byName = new Map(all.map((index) => [index.plan.name, index]));
   }
 }

@@ -64,6 +64,8 @@ export type MaintainedIndex = Pick<
 /** An index that is being built. Writes update it, but nobody can read it yet. */
 export interface UnfinishedIndex extends MaintainedIndex {
   readonly index: TableIndex;
+  /** True for an index that is complete, but stays unreadable: it only refuses duplicates. */
+  readonly isConstraint: boolean;
   /** The number of slots that are indexed, and of all slots. */
   readonly progress: { readonly done: number; readonly of: number };
   /** True while rows may share a key of this unique index. */

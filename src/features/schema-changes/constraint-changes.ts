@@ -1,7 +1,8 @@
-import type { IndexDefinition } from '../../codecs/definitions/index-definition.js';
+import type { CheckedIndexSpec, IndexDefinition } from '../../codecs/definitions/index-definition.js';
 import type { TableDefinition } from '../../codecs/definitions/table.js';
 import type { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import { definedPart } from '../../codecs/schema-history/digests.js';
+import type { FieldNode } from '../../codecs/schema-history/field-node.js';
 import type { ResolvedDefinition } from '../../codecs/schema-history/resolved-definition.js';
 import type { Constraint } from '../../codecs/schema/writer-note.js';
 import { compareKeys } from '../../codecs/keys/key.js';
@@ -15,6 +16,9 @@ interface ConstrainedTables {
 }
 
 const ADDED = 'the older release does not check it, and this one refuses to open a log with rows that violate it';
+const ENFORCED =
+  'running processes of the older release check it until one of them starts again. After that, they can write rows ' +
+  'that violate it, and this release refuses to open a log with such rows';
 const REMOVED = 'this release does not check it, and the older one refuses to open a log with rows that violate it';
 const UNKNOWN = changeOf(
   'may add or remove unique indexes and references',
@@ -47,6 +51,16 @@ function ruleOf({ name, kind, lower, skipsNull, partial }: IndexDefinition): str
   return parts.filter(Boolean).join(' ');
 }
 
+/** Reads the result of `ruleOf`. Undefined for a reference, and for an index with a function. */
+export function plainRuleOf({
+  rule = '',
+}: Constraint): Pick<CheckedIndexSpec, 'kind' | 'lower' | 'sparse'> | undefined {
+  const [first, ...options] = rule.split(' ');
+  const kind = (['on', 'each', 'keys', 'entries'] as const).find((one) => one === first);
+  if (kind === undefined || options.includes('where')) return undefined;
+  return { kind, lower: options.includes('lower'), sparse: options.includes('skipsNull') ? 'null' : true };
+}
+
 /**
  * The unique indexes and references that one of two releases has, and the other one can violate.
  *
@@ -61,7 +75,7 @@ export function constraintChanges(mapping: SchemaMapping, constraints: readonly 
   };
   const newer: Side = { constraints, tables: new Map(current.tables.map((one) => [one.name, mapping.asDefined(one)])) };
   return [
-    ...violable(newer, older).map((one) => changeOf(`adds ${describe(one)}`, 'limited', ADDED)),
+    ...violable(newer, older).map((one) => addition(one, newer, older)),
     ...violable(older, newer).map((one) => changeOf(`removes ${describe(one)}`, 'limited', REMOVED)),
   ];
 }
@@ -70,6 +84,27 @@ export function constraintChanges(mapping: SchemaMapping, constraints: readonly 
 interface Side {
   readonly constraints: readonly Constraint[];
   readonly tables: ReadonlyMap<string, ResolvedDefinition>;
+}
+
+/** A running older release enforces a unique index if it can compute the keys: see required-indexes.ts. */
+function addition(constraint: Constraint, newer: Side, older: Side): ReleaseChange {
+  const change = changeOf(`adds ${describe(constraint)}`, 'limited', ADDED);
+  if (constraint.target !== undefined) return change;
+  const own = newer.tables.get(constraint.table)!;
+  const written = [...older.tables.values()].find(({ identity }) => identity === own.identity)!;
+  const isKnown = (field: string): boolean => {
+    const node = fieldWithId(written, fieldId(own, field)!);
+    // The older release does not know the default that the newer one reads in place of a missing value.
+    return (
+      node !== undefined && !(node.isOptional && written.defaultAt(node) !== undefined && !written.omitsOnPurpose(node))
+    );
+  };
+  const isEnforced = plainRuleOf(constraint) !== undefined && constraint.fields.every(isKnown);
+  return isEnforced ? { ...change, note: ENFORCED } : { ...change, overlapping: 'unsafe' };
+}
+
+export function fieldWithId(table: ResolvedDefinition, id: string): FieldNode | undefined {
+  return [...table.root.fields.values()].find((node) => table.idsAt(node).includes(id));
 }
 
 function violable(owner: Side, other: Side): Constraint[] {

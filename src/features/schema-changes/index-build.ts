@@ -36,6 +36,7 @@ export class IndexBuild implements UnfinishedIndex {
   readonly plan: IndexDefinition;
   readonly tree: OrderedTree;
   readonly history: AnyIndexHistory;
+  isConstraint = false;
   readonly #table: IndexedTable;
   /** The version given to entries of rows that were there before the build reached them. */
   readonly #version: number;
@@ -76,6 +77,18 @@ export class IndexBuild implements UnfinishedIndex {
       if (isOver()) return false;
     }
     return true;
+  }
+
+  /** Indexes all rows, also duplicates, so that the index can refuse further ones. Call between transactions. */
+  completeAsConstraint(): void {
+    const { rows } = this.#table;
+    this.#nextSlot = Infinity;
+    for (let slot = 0; slot < rows.length; slot++) {
+      const row = rows.at(slot);
+      if (row !== undefined) this.insert(slot, row, this.#version);
+    }
+    this.endTransaction();
+    this.isConstraint = true;
   }
 
   get progress(): { readonly done: number; readonly of: number } {

@@ -44,7 +44,7 @@ export class IndexChanges implements IndexLookup {
   addBuild(build: UnfinishedIndex): void {
     const { table, all, builds, byName } = this.#registry;
     const { name } = build.plan;
-    const isBuilt = builds.some(({ plan }) => plan.name === name);
+    const isBuilt = builds.some(({ plan, isConstraint }) => plan.name === name && !isConstraint);
     if (isBuilt || byName.has(name)) {
       const problem = `${table} ${isBuilt ? 'is building' : 'has'} an index of this name`;
       throw invalidDefinition(`indexes.${name}`, `${problem}: choose another name, or drop that index first`);

@@ -224,7 +224,8 @@ function writeStats({ committer, writes }: StatsParts): WriteStats {
 }
 
 function buildStats({ name, registry }: TableState): readonly BuildStats[] {
-  return registry.builds.map(({ plan, progress }) => ({ table: name, index: plan.name, ...progress }));
+  const builds = registry.builds.filter(({ isConstraint }) => !isConstraint);
+  return builds.map(({ plan, progress }) => ({ table: name, index: plan.name, ...progress }));
 }
 
 function tableStats(table: TableState, version: number): TableStats {

@@ -4,7 +4,7 @@ import type { BlockReader } from '../../storage/blocks/block-reader.js';
 import { continues, isMarker, type Block } from '../../storage/blocks/block.js';
 import { LogMoved } from '../../log/stored/log-moved.js';
 import type { SharedLogPlan } from '../../storage/blocks/shared-log.js';
-import type { LogEntry } from '../../log/byte-log.js';
+import type { LogEntry, WrittenSchema } from '../../log/byte-log.js';
 import { storeFailedError } from '../../log/streams/store-failure.js';
 import { Cancellation, onAbort } from '../../platform/async/abort.js';
 import { MemoirError } from '../../platform/errors.js';
@@ -14,6 +14,7 @@ import { settlesWithin } from '../../platform/async/settles-within.js';
 import { timedOutError, unansweredError } from '../../txn/commit/commit-errors.js';
 import type { CommitQueue } from '../../txn/commit/commit-queue.js';
 import { FOREIGN_ERASURE } from '../../features/erasure/targets/erasure-plan.js';
+import { buildRequiredIndexes, followRequiredIndexes } from '../../features/schema-changes/required-indexes.js';
 import type { FullParts } from '../full-parts.js';
 import { readHistory, reloadState } from '../recovery/reload-state.js';
 import { replaceHistory, replaceState } from '../restore.js';
@@ -63,6 +64,8 @@ export class BlockReceiver {
   #conflict: Cancellation | undefined;
   /** The error of the last wait for a conflicting block that timed out. */
   #timeout: MemoirError | undefined;
+  /** False while the store opens. Until then, its own unique indexes are the newest. */
+  #followsIndexes = false;
   /** How often the log was read again. */
   reloads = 0;
   /** Resolves when the state may be replaced. Called while no append is in progress. */
@@ -74,6 +77,21 @@ export class BlockReceiver {
     this.#hasCalls = hasCalls;
     this.#batches = new ReceivedBatches(receiver.parts);
     receiver.queue.onConflict = () => void this.#timeOutConflict();
+  }
+
+  /** From now on, enforces the unique indexes of releases that open the log. */
+  followIndexes(): void {
+    const { engine, settings, feed } = this.#parts.parts;
+    const { releases } = settings;
+    if (releases === undefined) return;
+    this.#followsIndexes = true;
+    feed.add({ reset: () => releases.requiredIndexes && buildRequiredIndexes(engine, releases) });
+  }
+
+  #takeIndexesOf(written: WrittenSchema | undefined): void {
+    const { engine, settings } = this.#parts.parts;
+    if (this.#followsIndexes && written !== undefined)
+      followRequiredIndexes(engine, settings.releases!, schemaInNotes(written.notes));
   }
 
   stop(): void {
@@ -229,7 +247,10 @@ export class BlockReceiver {
     log.checkNotErased(block);
     const recorded = block.bodies.length === 0 ? await log.newestSchema(block) : undefined;
     if (recorded !== undefined) this.#parts.parts.settings.releases?.learn(schemaInNotes(recorded.notes));
-    this.#apply(block, await log.entries(block));
+    const entries = await log.entries(block);
+    const hasOtherSchema = block.schema !== log.newest!.schema;
+    this.#apply(block, entries);
+    if (hasOtherSchema) this.#takeIndexesOf(recorded ?? entries.at(-1)?.schema);
   }
 
   /** Applies the block after the newest one, while the queue is suspended. */
@@ -257,6 +278,7 @@ export class BlockReceiver {
     const latest = await log.latest();
     if (await this.#reloadErased(latest)) return;
     const state = await reloadState(parts, latest);
+    const recorded = await latest.newestSchema();
     const before = log.newest!;
     const newest = latest.newest!;
     const isErased = latest.erasure !== log.erasure;
@@ -265,6 +287,7 @@ export class BlockReceiver {
     const end = isErased ? parts.erasures.begin(FOREIGN_ERASURE) : undefined;
     this.#batches.reset();
     replaceState(parts, state, log.lineage, !continues(newest, before));
+    this.#takeIndexesOf(recorded);
     end?.(true);
     this.reloads++;
     this.#resume();
@@ -297,6 +320,7 @@ export class BlockReceiver {
     log.erasure = latest.erasure;
     this.reloads++;
     for (const [block, entries] of next) if (block.index > log.newest!.index) this.#apply(block, entries);
+    this.#takeIndexesOf(recorded);
     this.#resume();
     this.notifyProgress();
     return true;

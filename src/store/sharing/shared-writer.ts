@@ -4,6 +4,8 @@ import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { SerialQueue } from '../../platform/async/serial-queue.js';
 import { settlesWithin } from '../../platform/async/settles-within.js';
+import { stopTrackingDuplicates, trackDuplicates } from '../../engine/tables/duplicates-after-load.js';
+import { checkUniqueKeys } from '../../features/snapshots/read-state.js';
 import { oldDataOf } from '../../features/past-states/old-data.js';
 import type { VerifiedSnapshot } from '../../features/snapshots/verified-snapshot.js';
 import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
@@ -90,6 +92,8 @@ export class SharedWriter implements FullWriter {
   }
 
   start(): void {
+    // Other processes enforce this release's unique indexes only once it is recorded.
+    trackDuplicates(this.#parts.parts.engine);
     this.#following = this.#receiver.run();
   }
 
@@ -142,9 +146,16 @@ export class SharedWriter implements FullWriter {
   async recordRelease(): Promise<void> {
     const { parts, queue, log, election } = this.#parts;
     parts.settings.releases?.open();
+    const record = (): Promise<void> => {
+      checkUniqueKeys(parts.engine);
+      // After a conflict, the next attempt checks the rows that have arrived meanwhile.
+      trackDuplicates(parts.engine);
+      return recordRelease(log, parts.written().schema);
+    };
     // A release that cannot write is recorded only by its first batch, or it could lock out the previous release.
-    if (election.failure !== undefined) return;
-    await this.#untilAppended(() => queue.runExclusive(() => recordRelease(log, parts.written().schema)));
+    if (election.failure === undefined) await this.#untilAppended(() => queue.runExclusive(record));
+    stopTrackingDuplicates(parts.engine);
+    this.#receiver.followIndexes();
   }
 
   get mayBeBehind(): boolean {
