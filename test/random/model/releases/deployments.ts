@@ -85,6 +85,8 @@ export async function patchAfterRollback(world: World, dice: Dice): Promise<void
   for (const { fields, isFixed } of draft.root.fields)
     if (!isFixed) fields.push(define(`p${dice.step}`, 'text', { isOptional: true }));
   const others = placesIn(world.newest.root).map(({ path }) => nameOf(path));
+  // The patch can inherit a name in `drop` that the newer release has defined again.
+  if (world.preview({ number: world.newest.number + 1, root: draft.root, others }) === undefined) return;
   const hasOpened = await startDraft(world, dice.for('patch'), draft, ['patch after a rollback'], others);
   expectTrue('a patch is refused, although its release has opened the log', hasOpened, base.number);
 }
