@@ -28,7 +28,7 @@ import { OpenRequests } from './open-requests.js';
 import { OPTION_NAMES, type AnyServeOptions, type ServeOptions } from './options.js';
 import { readAs } from './reads/read-as.js';
 import type { ReadParts } from './reads/read-parts.js';
-import { servedDefinitions, warnOfMissingVersions } from './releases/served-definitions.js';
+import { checkVersions, servedDefinitions } from './releases/served-definitions.js';
 import { MemoryAccount } from './resources/memory-account.js';
 import { Scheduler } from './resources/scheduler.js';
 import { StateReader } from './resources/state-reader.js';
@@ -189,7 +189,7 @@ function createHandler(
   const store = storeOf(served);
   const policy = new Policy(store, given, warn);
   const definitions = servedDefinitions(policy);
-  warnOfMissingVersions(definitions, warn);
+  checkVersions(definitions);
   const parts: ReadParts = {
     store,
     policy,

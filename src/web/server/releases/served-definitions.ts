@@ -1,4 +1,4 @@
-import type { Warn } from '../../../platform/warnings.js';
+import { invalidDefinition } from '../../../platform/errors.js';
 import { digestOfTable, type TableHistory } from '../../protocol/definitions.js';
 import type { Policy } from '../access/policy.js';
 import type { TableDefinition } from '../../../core/facade.js';
@@ -34,14 +34,15 @@ export function servedDefinitions({ tables, allTables }: Policy, like?: ServedDe
   return new Map(definitions.map((one) => [one.name, one]));
 }
 
-/** Warns of each table with `migrate` steps whose clients cannot tell which of the steps they know. */
-export function warnOfMissingVersions(definitions: ServedDefinitions, warn: Warn): void {
+/** Clients see no `migrate` steps, so only `version` tells which of them a page knows. @throws `DefinitionInvalid` */
+export function checkVersions(definitions: ServedDefinitions): void {
   for (const { name, table, history } of definitions.values()) {
     if (history.version === 1 || table.version !== undefined || table.foldedFrom !== undefined) continue;
-    const message = (): string =>
-      `${name} has \`migrate\` steps, but no \`version\`, so a cached page of an older release can misread its rows: ` +
-      `pass \`version: ${history.version}\` to its \`table\``;
-    warn('VersionMissing', { table: name, path: `tables.${name}.version` }, message);
+    throw invalidDefinition(
+      `tables.${name}.version`,
+      `is missing, although ${name} has \`migrate\` steps, so a cached page of an older release could misread its ` +
+        `rows: pass \`version: ${history.version}\` to its \`table\``,
+    );
   }
 }
 

@@ -52,12 +52,8 @@ describe('a page that loads after a `migrate` step which keeps the types', () =>
     await expect.poll(() => seen.last().value).toEqual([card]);
   });
 
-  it('is the reason for a warning if the table has no `version`', async () => {
-    const onError = vi.fn<(error: unknown) => void>();
-    deploy(current, rows, { migrate, onError });
-    const { client } = openTab(tables, deploy(tables, rows, { migrate, onError }).handler);
-    expect(await client.query(query('cards'))).toEqual([card]);
-    expect(onError.mock.calls).toMatchObject([[{ reason: 'VersionMissing', table: 'cards' }]]);
+  it('cannot meet a server whose table has steps, but no `version`', () => {
+    expect(() => deploy(tables, rows, { migrate })).toThrow('pass `version: 2` to its `table`');
   });
 
   it('cannot meet a server whose `version` was not raised with a step', () => {
