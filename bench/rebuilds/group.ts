@@ -42,10 +42,17 @@ export const clusterRebuilds: Group = {
       return { order: { part, rows, heap: 0 }, round, figures: { ...leader[part], longestWrite } };
     });
   },
-  report: (figures) =>
-    tableOf(figures, PHASES, {
-      longestBlock: 'longest stall of the leader',
-      longestWrite: 'longest write on any node',
-      duration: 'duration on the leader',
-    }),
+  report(figures) {
+    // The leader can be the node that restarts last, so the activation has no figures of the leader.
+    const cells = [
+      ['longest write on any node, until the release is active', 'activation', 'longestWrite'],
+      ['longest write on any node, during the rebuild', 'rebuild', 'longestWrite'],
+      ['longest stall of the leader, during the rebuild', 'rebuild', 'longestBlock'],
+      ['duration of the rebuild on the leader', 'rebuild', 'duration'],
+    ] as const;
+    return table(
+      ['three nodes', 'ms'],
+      cells.map(([label, part, name]) => [label, digits(figures.median(name, { part }))]),
+    );
+  },
 };

@@ -43,7 +43,7 @@ export type FieldMatcher = (
   readonly hasDefault: boolean;
   /** True if both fields hold the name of their event type, and so follow its renames. */
   readonly isTypeTag?: boolean;
-  /** If the field's schema has a default for writes: its source text, or `…`. It gets the field's path in messages. */
+  /** If the field's schema has a default for writes: its source text, or `…`. It takes the field's path. */
   readonly schemaDefault?: ((path: string) => string | undefined) | undefined;
   /** The matcher for the fields nested in these two fields. */
   readonly inner: FieldMatcher | undefined;

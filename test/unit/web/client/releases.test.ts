@@ -35,7 +35,7 @@ describe('a page that loads after a `migrate` step which keeps the types', () =>
     ['the same fields', current],
     ['fewer fields', cardsOf({ id: t.string, title: t.string }, { version: 2 })],
   ])('gets the rows if it has the version and %s', async (_, own) => {
-    const { client } = openTab(own, deploy(current, rows, { migrate }).handler);
+    const { client } = openTab(own as typeof tables, deploy(current, rows, { migrate }).handler);
     const seen = watch(client.live(query('cards')));
     await expect.poll(() => seen.last().value).toMatchObject([{ title: 'hello' }]);
     expect(client.status.needs).toBeUndefined();
@@ -43,7 +43,10 @@ describe('a page that loads after a `migrate` step which keeps the types', () =>
 
   it('gets no rows from an older server, and goes on with a newer one', async () => {
     const other = { other: tables.cards };
-    const { client, moveTo } = openTab({ ...current, ...other }, deploy({ ...tables, ...other }, rows).handler);
+    const { client, moveTo } = openTab(
+      { ...(current as typeof tables), ...other },
+      deploy({ ...tables, ...other }, rows).handler,
+    );
     const unchanged = watch(client.live(queryOn(other)('other')));
     await expect.poll(() => unchanged.last().isLoading).toBe(false);
     await expect(client.query(query('cards'))).rejects.toMatchObject({ problem: { reason: 'DefinitionsDiffer' } });
