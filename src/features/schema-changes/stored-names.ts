@@ -300,13 +300,17 @@ export function refuseNames(names: readonly UnaccountedName[], { current, histor
       'To keep a field through a step, define it, and return it from the step',
       `If the step converts it, or it is not needed, pass ${dropping(lost)}`,
     );
-  for (const path of new Set(names.map(({ root, field }) => root + field)))
-    if (isSpent(history, path))
-      sentences.push(
-        `${path} was dropped before, so \`drop\` deletes its newer data only after a release has retired it`,
-      );
+  sentences.push(...adviceOnSpentNames(names, history));
   const fields = { ...fieldsOf(first.kind, first.root, first.field), reason: 'NameUnaccounted', reasons } as const;
   throw new MemoirError('SchemaIncompatible', sentences.join('. '), fields);
+}
+
+function adviceOnSpentNames(names: readonly UnaccountedName[], history: SchemaMapping['history']): string[] {
+  return [...new Set(names.map(({ root, field }) => root + field))]
+    .filter((path) => isSpent(history, path))
+    .map(
+      (path) => `${path} was dropped before, so \`drop\` deletes its newer data only after a release has retired it`,
+    );
 }
 
 /** An option as it can be pasted into a program. */

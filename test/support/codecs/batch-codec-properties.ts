@@ -17,6 +17,7 @@ import type { AnyBatch, AnyChange, AnyEvent } from '../../../src/log/batch.js';
 import { canGenerate, selectedIn, selections } from './selections.js';
 import { plain, samples, texts, type Sample } from './random-codecs.js';
 import { objectsOfClasses } from './row-codec-properties.js';
+import { olderRules } from '../stores/older-rules.js';
 import { runs } from '../setup/runs.js';
 
 // Properties of encoded batches with every `ByteCodec`, tested with random transactions on tables with random codecs.
@@ -112,7 +113,8 @@ function tablesOf(row: t.Mixed): Tables | undefined {
 
 /** The batches of the given transactions. Rejected transactions have none. */
 function batchesOf(tables: Tables, events: Events, { all }: Given): readonly AnyBatch[] {
-  const store = createStore({ tables, events });
+  // The rules of version 1 return the values as they are stored, without the keys that their codecs require.
+  const store = createStore({ tables, events, ...olderRules({ version: 1 }) });
   for (const { run, meta, id } of all) {
     const body = (tx: unknown): void => {
       for (const act of run) act(tx as never);

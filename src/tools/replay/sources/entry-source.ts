@@ -12,7 +12,7 @@ import type { AnyBatch } from '../../../log/batch.js';
 import { MemoirError } from '../../../platform/errors.js';
 import { CannotRerun, type CommandSource, type FoundCommand, type Rerun } from './command-source.js';
 import { commandOfEntry } from './entry-batches.js';
-import { CURRENT_RULES } from '../../../core/facade.js';
+import { CURRENT_RULES } from '../../../core/outcome-rules.js';
 
 /** Takes commands from the entries of a state machine. Each batch names the index and the term of its entry. */
 export class EntrySource implements CommandSource {

@@ -1,4 +1,4 @@
-import { equalPlain, MemoirError, type Tables } from '../../../core/facade.js';
+import { equalPlain, keyAdder, MemoirError, type Tables } from '../../../core/facade.js';
 import type { Commands, CommandUndoOptions } from '../../../features/commands/command-types.js';
 import { withoutAllow } from '../../../features/commands/define-command.js';
 import { callInfo, type User } from '../../../features/sessions/caller.js';
@@ -9,7 +9,6 @@ import { readWire, toWire } from '../../protocol/wire-values.js';
 import { idOfCommand, type QueuedCommand } from './command-queue.js';
 import { withDefaults } from './input-defaults.js';
 import { NeedsServer } from '../local/local-transaction.js';
-import { keyAdder } from '../../../codecs/values/required-keys.js';
 
 type Definition = Commands<Tables>[string] & { readonly read: ReadInput; readonly version: number };
 

@@ -1,3 +1,4 @@
+import { keyAdder } from '../../../core/facade.js';
 import type { AnyCommand, AnyUndoOptions, CommandRecordingOptions } from '../../../features/commands/command-types.js';
 import { inputReader, type ReadInput } from '../../protocol/command-input.js';
 import { CONFIRM, type WireCommand } from '../../protocol/commands.js';
@@ -5,7 +6,6 @@ import { digestOfInput } from '../../protocol/definitions.js';
 import { pathOf } from '../http/json-body.js';
 import { ProblemError } from '../http/problems.js';
 import { invalidOption } from '../limits.js';
-import { keyAdder } from '../../../codecs/values/required-keys.js';
 
 export interface CheckedInput {
   /** The input in the version of the client. */

@@ -1,7 +1,6 @@
-import { invalidDefinition } from '../../../platform/errors.js';
 import { digestOfTable, type TableHistory } from '../../protocol/definitions.js';
 import type { Policy } from '../access/policy.js';
-import type { TableDefinition } from '../../../core/facade.js';
+import { invalidDefinition, type TableDefinition } from '../../../core/facade.js';
 
 /** A table of the server, as it is compared with that of a client. */
 export interface ServedDefinition {

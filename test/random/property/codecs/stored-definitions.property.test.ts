@@ -12,6 +12,7 @@ import {
 } from '../../../../src/entries/index.js';
 import { equalPlain } from '../../../../src/entries/internal.js';
 import { samples, type Sample } from '../../../support/codecs/random-codecs.js';
+import { olderRules } from '../../../support/stores/older-rules.js';
 import { runs } from '../../../support/setup/runs.js';
 
 /** A table with a field of a codec at random; undefined if memoir refuses the codec. */
@@ -33,7 +34,8 @@ it('stored definitions have the schema that they were made from, and read the sa
       const schema = describeSchema({ tables });
       const definitions = storedDefinitions(schema);
       expect(describeSchema(definitions)).toBe(schema);
-      const store = createStore({ tables });
+      // Stored definitions add no keys to rows, and neither do the rules of version 1.
+      const store = createStore({ tables, ...olderRules({ version: 1 }) });
       for (const [i, value] of values.entries()) {
         try {
           store.transact((tx) => tx.rows.insert({ id: String(i), value: value as never }));

@@ -48,7 +48,7 @@ function update(store: ReturnType<typeof storeWithRow>, change: unknown) {
 
 describe('an update with a patch', () => {
   it.each([
-    ['but refuses undefined', {}],
+    ['but refuses undefined for a field that the row has', {}],
     ['also for undefined in an entry of 0.12', CLEARS],
   ])('has the result or the error of a function that spreads the row and the patch, %s', async (_, rules) => {
     await fc.assert(
@@ -56,7 +56,9 @@ describe('an update with a patch', () => {
         const [patched, spread] = [storeWithRow(rules), storeWithRow(rules)];
         for (const fields of all) {
           const patch = Object.fromEntries(fields as [string, unknown][]);
-          const isRefused = rules !== CLEARS && Object.values(patch).includes(undefined);
+          const before = patched.now().items.get('a')!;
+          const clears = Object.keys(patch).some((name) => patch[name] === undefined && Object.hasOwn(before, name));
+          const isRefused = rules !== CLEARS && clears;
           expect(update(patched, patch)).toEqual(
             isRefused
               ? ['RowInvalid', expect.stringContaining('has undefined for')]

@@ -76,7 +76,7 @@ describe('an open tab', () => {
     'the primary key is another': [cardsOf(fields, { primaryKey: 'title' }), { cards: [card] }],
     'the table is gone': [{}, {}],
     'the rows are migrated': [
-      tables,
+      cardsOf(fields, { version: 2 }),
       { cards: [{ ...card, title: 'HELLO' }] },
       { migrate: { cards: { 2: (row: object) => row } } },
     ],

@@ -96,9 +96,11 @@ async function damagedLog({ sizes, snapshots, isClosed, damagedEntries, damagedS
 function expectedHead({ all, baseOf, isLost, intact }: Awaited<ReturnType<typeof damagedLog>>): number {
   const from = (offset: number): number => {
     let head = offset;
-    for (let at = baseOf.get(offset + 1) ?? offset + 1; at <= offset; at++) if (isLost(at)) return head;
     while (head < all.length && !isLost(head + 1)) head++;
-    return head;
+    // After damage, a segment keeps only its last run of intact entries.
+    const segment = [...baseOf.keys()].filter((at) => baseOf.get(at) === baseOf.get(offset + 1));
+    const followsDamage = segment.some((at) => at <= offset && isLost(at));
+    return followsDamage && segment.some((at) => at > head && !isLost(at)) ? offset : head;
   };
   return Math.max(from(0), ...intact.map(from));
 }
