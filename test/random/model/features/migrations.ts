@@ -26,6 +26,8 @@ export const migrations = feature({
     return {
       tables(plans) {
         if (hasRank) plans['people']!.optional = { rank: t.number };
+        if (2 in steps)
+          plans['orders']!.options = { ...plans['orders']!.options, version: Object.keys(steps).length + 1 };
       },
       options: () => (2 in steps ? { migrate: { orders: { ...steps } } } : {}),
       steps: {

@@ -57,13 +57,15 @@ export const refusals = feature({
           const patch = (tx: Tx): void => {
             hasMail = tx['people']!.get(key)?.['mail'] !== undefined;
             tx['people']!.update(key, { mail: undefined });
+            // The model knows nothing of this transaction, so an accepted patch must not commit.
+            tx['people']!.update('nobody', {});
           };
           world.transactions.track(
             () => world.deployment.transact(patch, {}),
             (outcome) => {
-              if (outcome.code === 'RowNotFound') return;
-              expectMatch('the refusal of a patch', outcome.reason, hasMail ? 'UndefinedInPatch' : undefined);
-              tookEffect();
+              const refusal = outcome.reason ?? outcome.code;
+              expectMatch('the refusal of a patch', refusal, hasMail ? 'UndefinedInPatch' : 'RowNotFound');
+              if (hasMail) tookEffect();
             },
           );
         },

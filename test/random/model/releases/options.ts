@@ -86,7 +86,7 @@ export function optionsOf(release: Release, mirror: Mirror = 'none') {
       });
       continue;
     }
-    tables[owner.name] = table(schema, { primaryKey: 'id', ...notesOf(owner) });
+    tables[owner.name] = table(schema, { primaryKey: 'id', version: owner.migrations.length + 1, ...notesOf(owner) });
     if (owner.migrations.length > 0) steps[owner.name] = stepsOf(owner);
   }
   const projections = projectionsOf(release, tables, mirror);

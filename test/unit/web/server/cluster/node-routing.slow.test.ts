@@ -217,7 +217,10 @@ describe('an upgraded node under a leader of the previous release', () => {
       open,
     ),
   };
-  const converted = { tables: { jobs: table(Priced, { primaryKey: 'id' }) }, migrate: { jobs: { 2: step } } };
+  const converted = {
+    tables: { jobs: table(Priced, { primaryKey: 'id', version: 2 }) },
+    migrate: { jobs: { 2: step } },
+  };
   const onlyIds = { jobs: tables.notes };
 
   it.each<[string, object, object]>([
