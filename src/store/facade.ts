@@ -80,6 +80,7 @@ export {
 } from './internals.js';
 export { isInHistory } from '../features/subscriptions/positions/copy-validity.js';
 export type { StoreEffects } from '../features/effects/control-types.js';
+export { trackWrite } from '../features/effects/handler-transactions.js';
 export { DEFAULT_KEEP, type Keep } from '../log/retention/retention-options.js';
 export {
   activeReleaseIn,

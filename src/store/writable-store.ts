@@ -22,6 +22,7 @@ import { storedLastBatch } from '../core/core-reader.js';
 import { NO_OPTIONS, type AnyBody, type AnyTransactOptions } from '../txn/transaction-runner.js';
 import type { OutboxProcessor } from '../features/effects/outbox-processor.js';
 import { confirmEnvironment } from '../features/effects/environment.js';
+import { trackWrite } from '../features/effects/handler-transactions.js';
 import { oldDataOf, type OldData } from '../features/past-states/old-data.js';
 import { WRITTEN_BATCHES, type WrittenBatches } from '../features/undo/actor-stacks.js';
 import { LoggedCommandStacks, type CommandNames, type CommandStacks } from '../features/undo/command-stacks.js';
@@ -111,24 +112,29 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
   }
 
   transact<A>(body: Body<S, A, E>, given: AnyTransactOptions = NO_OPTIONS): Outcome<IsAsync, Appended<S, A, E>> {
-    const options = this.#ownCopy(given);
-    this.#parts.bodyReads.noteWrite('transact');
-    if (this.#parts.settings.importing && !hasTime(options))
-      return this.#writer.transact(refuseUndated, NO_OPTIONS) as never;
-    const result = this.#mustWait
-      ? this.#parts.rebuilds.held.add(() => this.#writer.transact(body as unknown as AnyBody, options))
-      : this.#writer.transact(body as unknown as AnyBody, options);
-    return (this.#effects?.transactions.track(result) ?? result) as Outcome<IsAsync, Appended<S, A, E>>;
+    return trackWrite(() => this.#transact(body as unknown as AnyBody, given)) as Outcome<IsAsync, Appended<S, A, E>>;
   }
 
-  async transactAsync<A>(body: AsyncBody<S, A, E>, given: unknown = NO_OPTIONS): Promise<Appended<S, A, E>> {
+  #transact(body: AnyBody, given: AnyTransactOptions): unknown {
+    const options = this.#ownCopy(given);
+    this.#parts.bodyReads.noteWrite('transact');
+    if (this.#parts.settings.importing && !hasTime(options)) return this.#writer.transact(refuseUndated, NO_OPTIONS);
+    return this.#mustWait
+      ? this.#parts.rebuilds.held.add(() => this.#writer.transact(body, options))
+      : this.#writer.transact(body, options);
+  }
+
+  transactAsync<A>(body: AsyncBody<S, A, E>, given: unknown = NO_OPTIONS): Promise<Appended<S, A, E>> {
+    return trackWrite(() => this.#transactAsync(body as unknown as AnyAsyncBody, given)) as Promise<Appended<S, A, E>>;
+  }
+
+  async #transactAsync(body: AnyAsyncBody, given: unknown): Promise<unknown> {
     const options = this.#ownCopy(given);
     const runner = (this.#asyncTransactions ??= new AsyncTransactionRunner(this.#parts, this.#writer));
     this.#parts.bodyReads.noteWrite('transactAsync');
     try {
       if (this.#parts.settings.importing && !hasTime(options)) refuseUndated();
-      const result = this.#afterEarlierCalls(() => runner.run(body as unknown as AnyAsyncBody, options));
-      return (await (this.#effects?.transactions.track(result) ?? result)) as Appended<S, A, E>;
+      return await this.#afterEarlierCalls(() => runner.run(body, options));
     } catch (error) {
       this.#parts.writes.countError(error);
       throw error;
@@ -136,9 +142,10 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
   }
 
   /** The types depend on the commands: see `RunMethod`. */
-  async run(name: string, input: unknown, options: CommandRunOptions = {}): Promise<CommandResult<unknown>> {
+  run(name: string, input: unknown, options: CommandRunOptions = {}): Promise<CommandResult<unknown>> {
     const { runner, host } = (this.#commands ??= { runner: new CommandRunner(this.#parts), host: this.#callHost() });
-    return resultOfCall(await runner.execute(runner.encode(name, input, options), options, host));
+    const run = async () => resultOfCall(await runner.execute(runner.encode(name, input, options), options, host));
+    return trackWrite(run);
   }
 
   #callHost(): CallHost {
@@ -152,16 +159,24 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
 
   /** The type of the result depends on the options: see `UndoMethod`. */
   undo(target: UndoTarget, options: object = {}): never {
+    const run = () => this.#undo(target, options);
+    // An asynchronous store reports all errors by rejecting.
+    return trackWrite(this[IS_ASYNC] ? async () => await run() : run) as never;
+  }
+
+  #undo(target: UndoTarget, options: object): unknown {
     this.#parts.bodyReads.noteWrite('undo');
     const run = () => undo(this.#parts, this.#writer, target, options);
-    return (isRange(target) || isDryRun(options) ? this.#afterEarlierCalls(run) : this.#afterRepair(run)) as never;
+    return (isRange(target) || isDryRun(options) ? this.#afterEarlierCalls(run) : this.#afterRepair(run));
   }
 
   /** The type of the result depends on the options: see `MergeMethod`. */
-  async merge(fork: { readonly origin: Position }, options: object = {}): Promise<never> {
-    this.#parts.bodyReads.noteWrite('merge');
-    const run = () => mergeFork(this.#parts, this.#writer, fork, options);
-    return (isDryRun(options) ? this.#afterEarlierCalls(run) : this.#afterRepair(run)) as Promise<never>;
+  merge(fork: { readonly origin: Position }, options: object = {}): Promise<never> {
+    return trackWrite(async () => {
+      this.#parts.bodyReads.noteWrite('merge');
+      const run = () => mergeFork(this.#parts, this.#writer, fork, options);
+      return (isDryRun(options) ? this.#afterEarlierCalls(run) : this.#afterRepair(run)) as Promise<never>;
+    });
   }
 
   override [STORE_PARTS](): Pick<WritableStoreParts, 'parts' | 'effects'> {
@@ -228,7 +243,11 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
     return this.#afterEarlierCalls(() => this.#timers.fireAll());
   }
 
-  async erase(target: unknown, options: unknown = {}): Promise<ErasureReceipt> {
+  erase(target: unknown, options: unknown = {}): Promise<ErasureReceipt> {
+    return trackWrite(() => this.#erase(target, options));
+  }
+
+  async #erase(target: unknown, options: unknown): Promise<ErasureReceipt> {
     this.#parts.bodyReads.noteWrite('erase');
     this.#writer.checkWritable();
     const { erasureLog } = this.#writer;

@@ -1,3 +1,4 @@
+import { trackWrite } from '../features/effects/handler-transactions.js';
 import { createStore } from '../store/create-store.js';
 import type { LogReport } from '../storage/file/repair/verify.js';
 import { checkOptions, MemoirError, show } from '../platform/errors.js';
@@ -53,7 +54,11 @@ export class NamedStores implements Stores<HostedStore>, HasHosting {
     };
   }
 
-  async use<A>(name: string, work: (store: HostedStore) => A, options?: UseOptions): Promise<Awaited<A>> {
+  use<A>(name: string, work: (store: HostedStore) => A, options?: UseOptions): Promise<Awaited<A>> {
+    return trackWrite(() => this.#use(name, work, options));
+  }
+
+  async #use<A>(name: string, work: (store: HostedStore) => A, options?: UseOptions): Promise<Awaited<A>> {
     if (typeof work !== 'function')
       throw new MemoirError('OptionInvalid', `use needs a function of the store, got ${show(work)}`);
     using hold = await this.hold(name, options);

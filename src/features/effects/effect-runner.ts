@@ -13,7 +13,7 @@ import { CRASHES_MAX, type CrashGuard } from './crash-guard.js';
 import { isDue, type DeliveryQueue, type QueuedDelivery } from './delivery-queue.js';
 import type { DeliveryRecorder } from './delivery-recorder.js';
 import type { EffectHealth } from './effect-health.js';
-import type { HandlerTransactions } from './handler-transactions.js';
+import { runHandler } from './handler-transactions.js';
 import type { OutboxReader } from './outbox-reader.js';
 import type { DeliveryRow } from './outbox-tables.js';
 import type { Outbox } from './outbox.js';
@@ -27,7 +27,6 @@ export interface EffectRunnerParts {
   readonly recorder: DeliveryRecorder;
   readonly health: EffectHealth;
   readonly guard: CrashGuard;
-  readonly transactions: HandlerTransactions;
   readonly erasures: Erasures;
   /** The name, in messages, of the object that has the property `effects`. */
   readonly owner: string;
@@ -214,7 +213,7 @@ export class EffectRunner {
 
   /** Calls the handler once. */
   async #attempt({ key, stopping: { signal } }: Run, attempt: number): Promise<Failure | undefined> {
-    const { definition, reader, health, transactions } = this.#parts;
+    const { definition, reader, health } = this.#parts;
     const row = reader.delivery(key);
     // The delivery was skipped.
     if (row === undefined) return undefined;
@@ -229,7 +228,7 @@ export class EffectRunner {
       const { at, meta } = row;
       const { store } = reader.outbox;
       const context = { key, signal, attempt, at, meta: cloneData(meta), ...(store !== undefined && { store }) };
-      await transactions.run(definition.name, event.type, () => definition.handlers.get(event.type)!(event, context));
+      await runHandler(() => definition.handlers.get(event.type)!(event, context));
       return undefined;
     } catch (error) {
       return { error, isFinal: false };

@@ -46,7 +46,10 @@ export interface EffectOptions<E extends Events> {
   readonly name: string;
   /** The event types to handle, as in the `events` of the store. */
   readonly events: E;
-  /** The handlers, by event type. A delivery is complete when the handler's promise resolves. */
+  /**
+   * The handlers, by event type. A delivery is complete when the handler's promise has resolved, and the transactions
+   * that it has started have settled. It fails if one of them is rejected, and the handler does not handle that.
+   */
   readonly on: NoInfer<{
     readonly [N in keyof E & string]?: (event: DomainEvent<Pick<E, N>>, context: EffectContext) => unknown;
   }>;

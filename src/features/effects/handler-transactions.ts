@@ -1,43 +1,127 @@
+// Makes the transactions that a handler starts part of its delivery, whether or not the handler awaits them.
+//
+// - The handler gets promises that notice `then`, `catch` and `await`. A rejection that has no such taker fails the
+//   delivery, and does not reach the runtime.
+// - A rejection can also pass into a promise that memoir does not see, such as that of an async callback of `forEach`.
+//   Only the runtime knows whether that one is handled, so the delivery waits for a turn of the event loop.
+
+import { AsyncScope } from '../../platform/async/async-context.js';
 import { checkHandled } from '../../platform/async/callback-results.js';
-import type { Warn } from '../../platform/warnings.js';
+import { onUnhandledRejection } from '../../platform/async/unhandled-rejections.js';
+import { platform } from '../../platform/platform.js';
 
-/**
- * Warns of a handler that ends before its transaction: the delivery then counts as done even if the transaction fails.
- * Only transactions that begin before the handler's first `await` are known to be its own. Also fails a handler whose
- * result needs `effectTask`.
- */
-export class HandlerTransactions {
-  readonly #warn: Warn;
-  /** The number of unsettled transactions of the handler that is on the call stack. */
-  #current: { pending: number } | undefined;
+/** Created by the first delivery. All stores share it, since a handler may write to another store than its own. */
+let scope: AsyncScope<HandlerTransactions> | undefined;
 
-  constructor(warn: Warn) {
-    this.#warn = warn;
-  }
+/** Replaces `scope` in a runtime without async contexts, until the handler's first `await`. */
+let onStack: HandlerTransactions | undefined;
 
-  /** Counts a transaction's promise as pending for the running handler. Returns the result for the caller. */
-  track<A>(result: A): A {
-    const current = this.#current;
-    if (current === undefined || !(result instanceof Promise)) return result;
-    current.pending++;
-    // The caller gets the derived promise, so that a rejection which it ignores stays unhandled.
-    return result.finally(() => current.pending--) as A;
-  }
+/** Wraps each public method that starts a transaction. */
+export function trackWrite<A>(write: () => A): A {
+  const transactions = scope?.value ?? onStack;
+  return transactions === undefined ? write() : transactions.track(write);
+}
 
-  async run(effect: string, event: string, handler: () => unknown): Promise<void> {
-    const current = { pending: 0 };
-    let result: unknown;
-    this.#current = current;
+/** @throws (rejects) the handler's error, or a rejection of one of its transactions that it has not handled */
+export async function runHandler(handler: () => unknown): Promise<void> {
+  const transactions = new HandlerTransactions();
+  scope ??= new AsyncScope();
+  await scope.run(transactions, async () => {
+    if (scope?.value === undefined) onStack = transactions;
+    const result = Promise.try(handler);
+    onStack = undefined;
     try {
-      result = handler();
+      checkHandled(await result, 'effectTask');
     } finally {
-      this.#current = undefined;
+      await transactions.settle();
     }
-    checkHandled(await result, 'effectTask');
-    if (current.pending === 0) return;
-    const message = (): string =>
-      `the handler for ${event} of the effect ${effect} has ended before its transaction, so the delivery counts as ` +
-      'done even if the transaction fails. Await the transaction, or return it';
-    this.#warn('WriteNotAwaited', { effect, event }, message);
+    transactions.throwUnhandled();
+  });
+}
+
+class HandlerTransactions {
+  /** Resolves when all transactions so far have settled. */
+  #settled: Promise<void> | undefined;
+  /** A rejection without a promise is one that the runtime has reported. */
+  readonly #rejections: { readonly error: unknown; readonly promise?: WatchedPromise<unknown> }[] = [];
+  #stopListening: (() => void) | undefined;
+  #hasEnded = false;
+
+  track<A>(write: () => A): A {
+    if (this.#hasEnded) return write();
+    try {
+      const result = write();
+      if (!(result instanceof Promise)) return result;
+      const earlier = this.#settled;
+      this.#settled = result.catch(() => this.#listen()).then(() => earlier);
+      return this.#watch(result) as A;
+    } catch (error) {
+      this.#listen();
+      this.#settled ??= Promise.resolve();
+      throw error;
+    }
+  }
+
+  /** Also waits for the transactions that start when earlier ones end. */
+  async settle(): Promise<void> {
+    let awaited: Promise<void> | undefined;
+    while (awaited !== this.#settled) {
+      awaited = this.#settled;
+      await awaited;
+      await platform.pause();
+    }
+    this.#hasEnded = true;
+    this.#stopListening?.();
+  }
+
+  throwUnhandled(): void {
+    const unhandled = this.#rejections.find(({ promise }) => promise?.isHandled !== true);
+    if (unhandled !== undefined) throw unhandled.error;
+  }
+
+  #listen(): void {
+    this.#stopListening ??= onUnhandledRejection((error) => {
+      if (scope?.value === this) this.#rejections.push({ error });
+    });
+  }
+
+  #watch<A>(source: Promise<A>): Promise<A> {
+    const promise = new WatchedPromise(source, (derived) => this.#watch(derived));
+    source.catch((error: unknown) => {
+      if (this.#hasEnded) return;
+      this.#rejections.push({ error, promise });
+      promise.hideFromRuntime();
+    });
+    return promise;
+  }
+}
+
+type Watch = <A>(promise: Promise<A>) => Promise<A>;
+
+/** Settles as another promise does. `await`, `catch` and `finally` all call `then` on a subclass of `Promise`. */
+class WatchedPromise<A> extends Promise<A> {
+  isHandled = false;
+  readonly #watch: Watch;
+
+  static override get [Symbol.species](): PromiseConstructor {
+    return Promise;
+  }
+
+  /** @param watch gets the promises that `then` returns */
+  constructor(source: Promise<A>, watch: Watch) {
+    super((resolve, reject) => void source.then(resolve, reject));
+    this.#watch = watch;
+  }
+
+  override then<B = A, C = never>(
+    onValue?: ((value: A) => B | PromiseLike<B>) | null,
+    onError?: ((error: unknown) => C | PromiseLike<C>) | null,
+  ): Promise<B | C> {
+    this.isHandled = true;
+    return this.#watch(super.then(onValue, onError));
+  }
+
+  hideFromRuntime(): void {
+    void super.then(undefined, () => undefined);
   }
 }

@@ -12,7 +12,6 @@ import { EffectCatchUp } from './effect-catch-up.js';
 import { EffectHealth } from './effect-health.js';
 import { EffectRunner } from './effect-runner.js';
 import type { EffectParts } from './effects-feature.js';
-import { HandlerTransactions } from './handler-transactions.js';
 import { OutboxControl } from './outbox-control.js';
 import type { OutboxReader } from './outbox-reader.js';
 import { OutboxWriter, type OutboxLog } from './outbox-writer.js';
@@ -53,7 +52,6 @@ interface Effect {
 /** Runs the effects of a store. */
 export class OutboxProcessor implements Listener {
   readonly control: OutboxControl;
-  readonly transactions: HandlerTransactions;
   readonly #parts: EffectParts;
   readonly #reader: OutboxReader;
   readonly #host: OutboxHost;
@@ -77,7 +75,6 @@ export class OutboxProcessor implements Listener {
     if (claim !== undefined) claim.onChange = () => (mayWrite() ? this.#wake() : this.#stop());
     const { erasures } = parts;
     const { onError, warn } = parts.settings;
-    this.transactions = new HandlerTransactions(warn);
     const direct = writer instanceof OutboxWriter ? writer : undefined;
     this.control = new OutboxControl({ reader, writer, feed: parts.feed, warn, idle: async () => this.#idle() });
     this.#effects = reader.outbox.effects.map((definition): Effect => {
@@ -91,7 +88,7 @@ export class OutboxProcessor implements Listener {
       const missedFrom = (): number => catchUp.missedFrom;
       const health = new EffectHealth(definition, parts.settings);
       const guard = new CrashGuard({ definition, reader, recorder, writer, wake: () => runner.wake() });
-      const shared = { definition, reader, erasures, owner, transactions: this.transactions, onError, onEnd };
+      const shared = { definition, reader, erasures, owner, onError, onEnd };
       const runner: EffectRunner = new EffectRunner({ ...shared, recorder, health, guard, mayRun, missedFrom });
       return { name, recorder, catchUp, health, guard, runner };
     });

@@ -11,6 +11,7 @@ import {
 } from '../../core/facade.js';
 import {
   ERASE_OPTIONS,
+  trackWrite,
   type CloseOptions,
   type ReplicatedStore,
   type StoreEffects,
@@ -91,12 +92,14 @@ export class Node implements AsyncDisposable {
     return { ...host.ownStatus(), leader: host.leader, ...copyGraph(ofCluster) };
   }
 
-  async run(name: string, input: unknown, options: NodeRunOptions = {}): Promise<Committed<unknown>> {
-    const host = this.#host;
-    const encoded = host.calls.encode(name, input, options);
-    host.openStore();
-    using deadline = this.#deadlines.start(options);
-    return committedOf(await runOnLeader(host, encoded, deadline));
+  run(name: string, input: unknown, options: NodeRunOptions = {}): Promise<Committed<unknown>> {
+    return trackWrite(async () => {
+      const host = this.#host;
+      const encoded = host.calls.encode(name, input, options);
+      host.openStore();
+      using deadline = this.#deadlines.start(options);
+      return committedOf(await runOnLeader(host, encoded, deadline));
+    });
   }
 
   async read<A>(query: (view: View) => A, options: RequestOptions = {}): Promise<A> {
@@ -134,18 +137,21 @@ export class Node implements AsyncDisposable {
   }
 
   undo(target: UndoTarget, options: CorrectionOptions = {}): Promise<unknown> {
-    return this.#correct('undo', options, (rest) => this.store.undo(target, rest));
+    return trackWrite(() => this.#correct('undo', options, (rest) => this.store.undo(target, rest)));
   }
 
   merge(fork: { readonly origin: Position }, options: CorrectionOptions = {}): Promise<unknown> {
-    return this.#correct('merge', options, (rest, signal) => this.store.merge(fork, { ...rest, signal }));
+    const merge = (rest: object, signal: Abort) => this.store.merge(fork, { ...rest, signal });
+    return trackWrite(() => this.#correct('merge', options, merge));
   }
 
-  async erase(rows: unknown, options: RequestOptions = {}): Promise<unknown> {
-    checkOptions('erase', options, [...ERASE_OPTIONS, 'timeoutMs', 'signal']);
-    const { timeoutMs: _, signal: __, ...rest } = options;
-    using deadline = this.#longDeadline(options);
-    return await eraseOnMembers(this.#host, rows, rest, deadline);
+  erase(rows: unknown, options: RequestOptions = {}): Promise<unknown> {
+    return trackWrite(async () => {
+      checkOptions('erase', options, [...ERASE_OPTIONS, 'timeoutMs', 'signal']);
+      const { timeoutMs: _, signal: __, ...rest } = options;
+      using deadline = this.#longDeadline(options);
+      return await eraseOnMembers(this.#host, rows, rest, deadline);
+    });
   }
 
   async restore(backup: Backup, options: NodeRestoreOptions = {}): Promise<void> {

@@ -4,6 +4,7 @@ import type { Events } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
 import { isDryRun } from '../../features/merge/run-merge.js';
 import type { FiredTimers } from '../../features/timers/timer-types.js';
+import { trackWrite } from '../../features/effects/handler-transactions.js';
 import { isRange } from '../../features/undo/undo-range.js';
 import type { UndoTarget } from '../../features/undo/undo-types.js';
 import type { Position } from '../../log/position.js';
@@ -60,10 +61,12 @@ export class SharedLogStore<S extends Tables, E extends Events>
     return isDryRun(options) ? this.#afterSync(run) : run();
   }
 
-  async #afterSync<A>(run: () => Promise<A>): Promise<A> {
-    this.#parts.parts.transactions.checkNotNested();
-    await this.sync();
-    return run();
+  #afterSync<A>(run: () => Promise<A>): Promise<A> {
+    return trackWrite(async () => {
+      this.#parts.parts.transactions.checkNotNested();
+      await this.sync();
+      return run();
+    });
   }
 
   writer(): Observable<WriterInfo> {

@@ -4,6 +4,7 @@
 
 import { rejectionOfRefusal } from '../../../features/commands/rejection.js';
 import { checkOptions, MemoirError, onAbort, show } from '../../../core/facade.js';
+import { trackWrite } from '../../../store/facade.js';
 import type { CommandOutcome, CommandsResponse } from '../../protocol/commands.js';
 import { readWire, toWire } from '../../protocol/wire-values.js';
 import { problemIn } from '../forwarding/forwarded-answer.js';
@@ -50,7 +51,7 @@ export function directRun(parts: ServerParts, { router, authenticator, whenReady
     }
   }
 
-  return async (name: string, input: unknown, options: RunOptions): Promise<unknown> => {
+  async function run(name: string, input: unknown, options: RunOptions): Promise<unknown> {
     try {
       const outcome = await send(bodyOf(served, name, input, options), options);
       if (outcome.status === 'rejected') throw rejectionOfRefusal(name, outcome);
@@ -58,7 +59,9 @@ export function directRun(parts: ServerParts, { router, authenticator, whenReady
     } catch (error) {
       throw error instanceof ProblemError ? errorOfProblem(error.problem, error.cause) : error;
     }
-  };
+  }
+
+  return (name: string, input: unknown, options: RunOptions) => trackWrite(() => run(name, input, options));
 }
 
 function bodyOf({ commands = {} }: AnyServeOptions, name: string, input: unknown, options: RunOptions): string {
