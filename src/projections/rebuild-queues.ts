@@ -2,6 +2,7 @@
 //
 // Invariants:
 // - While a projection is stale, the commands of one caller take turns. Other callers do not wait for them.
+// - Each call of `store.run` or `node.run` is a caller of its own, since it may serve any request of the program.
 // - A command that reads a stale table stores nothing, keeps its turn until the swap, and runs again.
 // - A command that has not run within its timeout fails with `ProjectionStale`, and never runs later.
 // - That timeout limits only the wait. An attempt that has begun ends with its own outcome.
@@ -34,9 +35,12 @@ interface WaitLimits {
 /** Runs the handler of a command, inside its transaction. */
 export type GuardHandler = <A>(handler: () => A) => A;
 
+/** The id of a served command's user, or an object that stands for a single call. */
+type Caller = string | object;
+
 /** Runs a command on a store. Each attempt must call its handler through `guard`. */
 export type RunAfterRebuilds = <A>(
-  caller: string,
+  caller: Caller,
   attempt: (guard: GuardHandler) => Promise<A>,
   limits: WaitLimits,
 ) => Promise<A>;
@@ -57,14 +61,14 @@ export function runAfterRebuilds(rebuilds: Rebuilds, projectionGuard: Projection
 export class RebuildQueues {
   readonly #rebuilds: Rebuilds;
   /** By caller: a function for each command, which gives it its turn. The first command has the turn. */
-  readonly #queues = new Map<string, Set<() => void>>();
+  readonly #queues = new Map<Caller, Set<() => void>>();
 
   constructor(rebuilds: Rebuilds) {
     this.#rebuilds = rebuilds;
   }
 
   /** The first attempt begins before this returns, unless an earlier command of the caller has the turn. */
-  run<A>(caller: string, attempt: Attempt<A>, limits: WaitLimits): Promise<A> {
+  run<A>(caller: Caller, attempt: Attempt<A>, limits: WaitLimits): Promise<A> {
     if (this.#rebuilds.hasStale || this.#queues.has(caller)) return this.#runInTurn(caller, attempt, limits);
     // Another writer can make a projection stale before the command is committed.
     return attempt().catch((error: unknown) => {
@@ -73,7 +77,7 @@ export class RebuildQueues {
     });
   }
 
-  async #runInTurn<A>(caller: string, attempt: Attempt<A>, { signal, timeoutMs = TIMEOUT_MS }: WaitLimits): Promise<A> {
+  async #runInTurn<A>(caller: Caller, attempt: Attempt<A>, { signal, timeoutMs = TIMEOUT_MS }: WaitLimits): Promise<A> {
     const deadline = new Cancellation();
     const { promise: turn, resolve: wake } = Promise.withResolvers<void>();
     const queue = this.#queues.get(caller) ?? new Set();

@@ -99,7 +99,8 @@ export class CommandRunner {
         for (const stop of stops) stop();
       }
     };
-    return this.#parts.afterRebuilds?.(String(encoded.call.user.id), attempt, { signal, timeoutMs }) ?? attempt();
+    const caller = encoded.call.user === NODE_USER ? encoded : String(encoded.call.user.id);
+    return this.#parts.afterRebuilds?.(caller, attempt, { signal, timeoutMs }) ?? attempt();
   }
 
   #callOf(name: string, input: unknown, id: unknown): IdCall | PlainCall {

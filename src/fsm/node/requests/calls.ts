@@ -201,7 +201,7 @@ export class Calls {
       last.id = id;
     };
     try {
-      const call = served?.call ?? (sent as EncodedCall['call']);
+      const call = served?.call ?? { ...(sent as EncodedCall['call']), user: NODE_USER };
       const encoded = { name, call, version, input };
       if (version !== BUILT_IN && call.refusal === undefined) {
         this.#checkUnderstood(encoded, digest);

@@ -1,5 +1,6 @@
 import { detached, messageOf, onAbort, type Abort } from '../../../core/facade.js';
 import type { EncodedCall } from '../../../features/commands/command-runner.js';
+import { NODE_USER } from '../../../features/commands/own-calls.js';
 import type { NodeHost } from '../node-host.js';
 import { isRefusal } from '../refusals.js';
 import type { CallHeader, Forwarded } from './calls.js';
@@ -30,11 +31,14 @@ export class Forwarder {
   /** Resolves with the error `LogRefused` if the call has certainly not run. */
   forward(encoded: EncodedCall, deadline: Abort): Promise<Forwarded> {
     const number = ++this.#count;
-    const gathered = (this.#gathered ??= this.#gather());
+    // The answers that have no batch return together, so a call that waits for a rebuild would hold up the others.
+    const isAlone = encoded.call.user === NODE_USER && this.#host.opened.parts.rebuilds.hasStale;
+    const gathered = isAlone ? this.#gather() : (this.#gathered ??= this.#gather());
     gathered.headers.push(this.#host.calls.headerOf(number, encoded));
     gathered.inputs.push(encoded.input);
     gathered.bytes += encoded.input.length;
-    if (gathered.headers.length === CALLS_MAX || gathered.bytes >= REQUEST_BYTES) this.#gathered = undefined;
+    const isFull = gathered.headers.length === CALLS_MAX || gathered.bytes >= REQUEST_BYTES;
+    if (isFull && !isAlone) this.#gathered = undefined;
     return new Promise((resolve) => {
       const end = (outcome: Forwarded): void => {
         this.#waiting.delete(number);

@@ -73,13 +73,14 @@ describe.each([
   ['a shared log with one writer', () => shared('one')],
   ['a shared log with many writers', () => shared('many')],
 ])('during an online rebuild on %s', (_, newLog) => {
-  it('store.run waits for the swap, with its later calls, while transactions go on', async () => {
+  it('store.run waits for the swap, while transactions and calls that need no projection go ahead', async () => {
     const { store, run, release } = await building(newLog());
     await run('order', 1);
-    const calls = [run('total', null), run('size', null, { id: 'a' }), run('order', 50), run('total', null)];
+    const calls = [run('total', null), run('size', null, { id: 'a' })];
+    await Promise.all([run('order', 20), run('order', 30, { id: 'b' })]);
     await store.transact((tx) => tx.orders.insert({ id: tx.nextId('orders'), buyer: 'ada', cents: 1 }));
     release();
-    expect((await Promise.all(calls)).map(({ value }) => value)).toEqual([64, 1, undefined, 164]);
+    expect((await Promise.all(calls)).map(({ value }) => value)).toEqual([164, 1]);
   });
 
   it('handler.run waits for the swap, with the later commands of its user only', async () => {
@@ -110,34 +111,33 @@ describe.each([
 });
 
 describe('a command that waits for a rebuild', () => {
-  it('fails without a Rejection after its timeout, also behind another one, and leaves its id unused', async () => {
+  it('fails without a Rejection after its timeout, and leaves its id unused', async () => {
     const { run, release } = await building(folder());
-    const calls = [run('total', null, { id: 'a', timeoutMs: 300 }), run('order', 50, { id: 'b', timeoutMs: 100 })];
-    const errors = await Promise.all(calls.map(rejectionOf));
-    expect(errors).toMatchObject([{ code: 'ProjectionStale', projection: 'spent' }, { code: 'ProjectionStale' }]);
-    expect(errors.some((error) => error instanceof Rejection)).toBe(false);
-    const retries = [run('total', null, { id: 'a' }), run('order', 1, { id: 'b' }), run('total', null)];
+    const error = await rejectionOf(run('total', null, { id: 'a', timeoutMs: 300 }));
+    expect(error).toMatchObject({ code: 'ProjectionStale', projection: 'spent' });
+    expect(error).not.toBeInstanceOf(Rejection);
+    const retry = run('total', null, { id: 'a' });
     release();
-    expect((await Promise.all(retries)).map(({ value }) => value)).toEqual([60, undefined, 62]);
+    expect(await retry).toMatchObject({ value: 60 });
   });
 
-  it('gets its outcome if its turn comes in the last moment of its timeout', async () => {
-    const { store, run } = await building(folder());
+  it('gets its outcome if it runs in the last moment of its timeout', async () => {
+    const { store, run, release } = await building(folder());
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
     onTestFinished(() => void vi.useRealTimers());
-    const first = rejectionOf(run('total', null, { timeoutMs: 1000 }));
-    const second = Promise.allSettled([run('order', 1, { timeoutMs: 1001 })]);
+    const total = run('total', null, { id: 'a', timeoutMs: 1000 });
     await store.transact(() => undefined);
-    vi.advanceTimersByTime(1000);
-    expect(await first).toMatchObject({ code: 'ProjectionStale' });
+    vi.advanceTimersByTime(999);
+    release();
+    while (reads < 2) await Promise.race([store.waitForRebuilds(), new Promise(setImmediate)]);
     vi.advanceTimersByTime(1);
     vi.useRealTimers();
-    expect([await second, store.now().orders.size]).toMatchObject([[{ status: 'fulfilled' }], 31]);
+    expect(await total).toMatchObject({ value: 60 });
   });
 
   it('ends when its store closes', async () => {
     const { store, run } = await building(folder());
-    const errors = Promise.all([run('total', null), run('order', 1)].map(rejectionOf));
+    const errors = Promise.all([run('total', null), run('size', null)].map(rejectionOf));
     await store.close();
     expect(await errors).toMatchObject([{ code: 'StoreClosed' }, { code: 'StoreClosed' }]);
   });

@@ -61,7 +61,7 @@ async function buildingCluster() {
 }
 
 describe('during an online rebuild, a node', () => {
-  it('holds a command that needs the projection, the later calls of run, and a live query', async () => {
+  it('holds the commands that need the projection and a live query, but no other call of run', async () => {
     const { leader, follower, release, states } = await buildingCluster();
     const node = follower();
     const seen: unknown[] = [];
@@ -69,15 +69,25 @@ describe('during an online rebuild, a node', () => {
     const calls = [
       node.run('totalOrZero' as 'total', 'ada'),
       node.run('total', 'ada', { id: 'a' }),
-      node.run('pay', ada(50)),
-      node.run('total', 'ada'),
+      leader().run('total', 'ada'),
     ];
+    await node.run('pay', ada(50));
     await leader().run('pay', ada(1));
     await node.read(() => undefined);
     expect(seen).toEqual([]);
     release();
-    expect((await Promise.all(calls)).map(({ value }) => value)).toEqual([202, 202, undefined, 302]);
-    expect([seen, await states()]).toEqual([[202, 302], 1]);
+    expect((await Promise.all(calls)).map(({ value }) => value)).toEqual([302, 302, 302]);
+    expect([seen, await states()]).toEqual([[302], 1]);
+  });
+
+  it('answers a call without a batch while another call of the same tick waits', async () => {
+    const { follower, release } = await buildingCluster();
+    const node = follower();
+    await node.run('pay', ada(1), { id: 'a' });
+    const waiting = node.run('total', 'ada');
+    expect(await node.run('pay', ada(1), { id: 'a' })).toMatchObject({ repeated: true });
+    release();
+    expect(await waiting).toMatchObject({ value: 202 });
   });
 
   it('fails a command whose time is up without a Rejection, and leaves its id unused', async () => {
@@ -93,10 +103,10 @@ describe('during an online rebuild, a node', () => {
   it('ends a wait when it closes, although the leader may still run the command', async () => {
     const { follower } = await buildingCluster();
     const node = follower();
-    const errors = Promise.all([rejectionOf(node.run('total', 'ada')), rejectionOf(node.run('pay', ada(1)))]);
+    const error = rejectionOf(node.run('total', 'ada'));
     await node.read(() => undefined);
     await node.close();
-    expect(await errors).toMatchObject([{ code: 'OutcomeUnknown' }, { code: 'OutcomeUnknown' }]);
+    expect(await error).toMatchObject({ code: 'OutcomeUnknown' });
   });
 
   it('holds a served command, and the later ones of its user only', async () => {
