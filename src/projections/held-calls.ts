@@ -1,4 +1,7 @@
-/** Makes the writes of an asynchronous store wait while a projection is repaired, and then runs them in order. */
+/**
+ * Makes the writes of an asynchronous store wait while a projection is repaired or the claim of its log is renewed, and
+ * then runs them in order.
+ */
 export class HeldCalls {
   /** The projection that is being repaired. */
   projection: string | undefined;
@@ -21,6 +24,11 @@ export class HeldCalls {
     const running = repair().finally(() => (this.projection = undefined));
     this.#ended = running.catch(() => undefined);
     return running;
+  }
+
+  /** Makes the calls that are added from now on wait for a promise, too. It must not reject. */
+  holdUntil(end: Promise<void>): void {
+    this.#ended = Promise.resolve(this.#ended).then(() => end);
   }
 
   async add<A>(call: () => A): Promise<Awaited<A>> {

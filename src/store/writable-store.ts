@@ -119,7 +119,7 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
     const options = this.#ownCopy(given);
     this.#parts.bodyReads.noteWrite('transact');
     if (this.#parts.settings.importing && !hasTime(options)) return this.#writer.transact(refuseUndated, NO_OPTIONS);
-    return this.#mustWait
+    return this.#mustWait()
       ? this.#parts.rebuilds.held.add(() => this.#writer.transact(body, options))
       : this.#writer.transact(body, options);
   }
@@ -167,7 +167,7 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
   #undo(target: UndoTarget, options: object): unknown {
     this.#parts.bodyReads.noteWrite('undo');
     const run = () => undo(this.#parts, this.#writer, target, options);
-    return (isRange(target) || isDryRun(options) ? this.#afterEarlierCalls(run) : this.#afterRepair(run));
+    return (isRange(target) || isDryRun(options) ? this.#afterEarlierCalls(run) : this.#afterHold(run));
   }
 
   /** The type of the result depends on the options: see `MergeMethod`. */
@@ -175,7 +175,7 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
     return trackWrite(async () => {
       this.#parts.bodyReads.noteWrite('merge');
       const run = () => mergeFork(this.#parts, this.#writer, fork, options);
-      return (isDryRun(options) ? this.#afterEarlierCalls(run) : this.#afterRepair(run)) as Promise<never>;
+      return (isDryRun(options) ? this.#afterEarlierCalls(run) : this.#afterHold(run)) as Promise<never>;
     });
   }
 
@@ -189,7 +189,7 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
 
   [WRITTEN_BATCHES](): WrittenBatches {
     const { retained: log, committer } = this.#parts;
-    return { log, committer, hasQueuedCalls: () => this.#writer.mayBeBehind === true || this.#mustWait };
+    return { log, committer, hasQueuedCalls: () => this.#writer.mayBeBehind === true || this.#mustWait() };
   }
 
   [COMMAND_STACKS](names: CommandNames): CommandStacks {
@@ -224,7 +224,7 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
 
   async restore(snapshot: Uint8Array | VerifiedSnapshot, options: RestoreOptions = {}): Promise<void> {
     this.#parts.bodyReads.noteWrite('restore');
-    return this.#countRewrite(this.#afterRepair(() => this.#writer.restore(snapshot, options)));
+    return this.#countRewrite(this.#afterHold(() => this.#writer.restore(snapshot, options)));
   }
 
   confirmClock(): void {
@@ -249,11 +249,14 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
 
   async #erase(target: unknown, options: unknown): Promise<ErasureReceipt> {
     this.#parts.bodyReads.noteWrite('erase');
-    this.#writer.checkWritable();
-    const { erasureLog } = this.#writer;
-    if (erasureLog === undefined) throw refusedError();
     const given = [copyGraph(target), copyGraph(options)] as const;
-    return this.#countRewrite(this.#afterEarlierCalls(() => eraseRow(this.#parts, erasureLog, ...given)));
+    const erase = (): Promise<ErasureReceipt> => {
+      this.#writer.checkWritable();
+      const { erasureLog } = this.#writer;
+      if (erasureLog === undefined) throw refusedError();
+      return this.#afterQueuedCalls(() => eraseRow(this.#parts, erasureLog, ...given));
+    };
+    return this.#countRewrite(this.#afterHold(erase));
   }
 
   // These methods return `this`. The public interface derives its new type from the arguments.
@@ -298,26 +301,33 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
 
   /** Copies options if the caller could change them before a queued body runs, or runs again. */
   #ownCopy<O>(options: O): O {
-    return this.#writer.order === undefined || options === NO_OPTIONS ? options : copyGraph(options);
+    if (options === NO_OPTIONS) return options;
+    return this.#writer.order !== undefined || this.#mustWait() ? copyGraph(options) : options;
   }
 
-  /** A synchronous store cannot wait for a repair, and a nested call must fail at once. */
-  get #mustWait(): boolean {
-    const { projector, rebuilds, transactions } = this.#parts;
-    if (projector === undefined) return false;
-    return rebuilds.held.isHolding && this.#writer.isAsync === true && !transactions.isRunning;
+  /** True if a write must be held for a repair, or for the renewal of an expired claim, which this starts. */
+  #mustWait(): boolean {
+    const { rebuilds, transactions } = this.#parts;
+    // A synchronous store cannot wait, and a nested call must fail immediately.
+    if (this.#writer.isAsync !== true || transactions.isRunning) return false;
+    const renewal = this.#writer.claim?.renewal();
+    if (renewal !== undefined) rebuilds.held.holdUntil(renewal);
+    return renewal !== undefined || rebuilds.held.isHolding;
   }
 
-  #afterRepair<A>(write: () => A): A | Promise<Awaited<A>> {
-    return this.#mustWait ? this.#parts.rebuilds.held.add(write) : write();
+  #afterHold<A>(write: () => A): A | Promise<Awaited<A>> {
+    return this.#mustWait() ? this.#parts.rebuilds.held.add(write) : write();
   }
 
   /** For a write that reads the state before it reaches the writer, where an earlier call may still be queued. */
   #afterEarlierCalls<A>(write: () => A): A | Promise<Awaited<A>> {
+    return this.#afterHold<A | Promise<Awaited<A>>>(() => this.#afterQueuedCalls(write));
+  }
+
+  #afterQueuedCalls<A>(write: () => A): A | Promise<Awaited<A>> {
     const { order } = this.#writer;
-    if (order === undefined) return this.#afterRepair(write);
-    const mustWait = (): boolean => order.hasQueuedCalls && !this.#parts.transactions.isRunning;
-    return this.#afterRepair<A | Promise<Awaited<A>>>(() => (mustWait() ? order.afterQueuedCalls(write) : write()));
+    const mustWait = order?.hasQueuedCalls === true && !this.#parts.transactions.isRunning;
+    return mustWait ? order.afterQueuedCalls(write) : write();
   }
 
   #countRewrite<A>(rewrite: Promise<A>): Promise<A> {

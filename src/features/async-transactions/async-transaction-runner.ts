@@ -166,6 +166,9 @@ export class AsyncTransactionRunner {
     try {
       const body = (): unknown => call.body(new (classes.subclassOf(AsyncFacade))(tx));
       const result = await tx.run(() => this.#outsideCalls.watch(body));
+      // The process may have been paused while the body waited.
+      const renewal = this.#writer.claim?.renewal();
+      if (renewal !== undefined) await tx.run(() => renewal);
       return await this.#commit(call, tx, labels, result);
     } catch (error) {
       if (tx.conflict !== undefined) return { conflict: tx.conflict };

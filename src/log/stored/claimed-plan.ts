@@ -15,6 +15,11 @@ export type ClaimedByteLog = ByteLog & { readonly [CLAIM]: LogClaim };
 export interface LogClaim {
   /** Returns `LogRefused` while the claim is not valid. It reads the clock, so it is right after a pause, too. */
   refusal(): MemoirError | undefined;
+  /**
+   * Renews a claim that has expired, for a write that can wait. Resolves when that has succeeded, failed or taken too
+   * long. Undefined if the claim is valid, or if such a wait has recently been in vain.
+   */
+  renewal(): Promise<void> | undefined;
   /** Set by the store. Called after each renewal, and once the claim has expired, before it can be taken over. */
   onChange: () => void;
 }

@@ -92,6 +92,7 @@ export class Claim implements HeadAccess {
 
   stopRenewing(): void {
     this.#stopTimer?.();
+    this.term.renew = undefined;
   }
 
   async #take(head: Commit | undefined, state: BackupState): Promise<Commit> {
@@ -141,7 +142,10 @@ export class Claim implements HeadAccess {
 
   #hold(head: Commit): Commit {
     const { host, takeoverMs, onTaken } = this.#settings;
-    if (!this.#isTaken) onTaken(this.#previous);
+    if (!this.#isTaken) {
+      onTaken(this.#previous);
+      this.term.renew = () => this.#renewExpired();
+    }
     // A manual claim is renewed, too: that shows whether its holder runs, and tells the holder of a takeover.
     const tickMs = (takeoverMs === Infinity ? DEFAULT_TAKEOVER_MS : takeoverMs) / TICKS_PER_TAKEOVER;
     this.#stopTimer ??= host.every?.(tickMs, () => void this.#tick());
@@ -157,7 +161,17 @@ export class Claim implements HeadAccess {
     if (!isValid) this.term.onChange();
     const isDue = !(isValid && this.#hasWritten) && this.#queue.size === 0;
     this.#hasWritten = false;
-    if (!isDue) return;
+    if (isDue) await this.#renew();
+  }
+
+  /** A write of the head that is under way may renew the claim, unless it was sent before the process was paused. */
+  async #renewExpired(): Promise<void> {
+    await this.#queue.whenIdle();
+    // The claim may have been released meanwhile.
+    if (!this.term.isValid && this.term.renew !== undefined) await this.#renew();
+  }
+
+  async #renew(): Promise<void> {
     try {
       await this.#replace((head) => writeClaim(this.#settings.store, head, this.#describe()));
     } catch {

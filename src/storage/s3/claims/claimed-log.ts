@@ -56,6 +56,8 @@ const OPTIONS = [...BUCKET_OPTIONS, ...RETENTION_OPTIONS, ...SCHEDULE_OPTIONS, '
  *
  * - `openStore` waits while another program has the claim, and restores the backup if the folder is empty. If the
  *   bucket is unavailable, it opens a folder that has data, and rejects for an empty one.
+ * - If the claim has expired, for example during a pause of the process, a write waits up to five seconds for one
+ *   renewal. A store with `sync: true` cannot wait.
  * - While the claim is not renewed, transactions reject with `LogRefused` and the reason `ClaimExpired`, and effects
  *   and timers wait. A transaction that was being written when the claim expired rejects with `OutcomeUnknown`.
  * - `store.close()` uploads the rest and releases the claim, or rejects. The next program's effects, subscriptions and

@@ -1,12 +1,13 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { openStore, schedule, table } from 'memoir';
-import { describe, expect, it, vi } from 'vitest';
+import { MemoirError, openStore, schedule, table } from 'memoir';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 
 import { findClaim } from '../../../../src/storage/s3/head-access.js';
 import { isWritable } from '../../../../src/tools/lifecycle/health.js';
+import { rejectionOf } from '../../../support/assertions/thrown-errors.js';
 import { ClaimingProgram as Program, TAKEOVER_MS } from '../../../support/logs/claiming-program.js';
 import { Machine, MemoryBucket } from '../../../support/logs/memory-bucket.js';
 
@@ -45,7 +46,7 @@ describe('a claim that is not renewed', () => {
   });
 
   it.each(['elapsed', 'clock'] as const)('expires in a pause that only `%s` shows, before any timer', async (clock) => {
-    await using program = await running();
+    await using program = (await running()).setOutage(true);
     program.time[clock] += VALID_MS;
     await expect(program.add(2)).rejects.toMatchObject(REFUSED);
   });
@@ -63,22 +64,22 @@ describe('a claim that is not renewed', () => {
     await using program = await running();
     program.bucket.before = () => void (program.time.elapsed = VALID_MS);
     await program.renew();
-    await expect(program.add(2)).rejects.toMatchObject(REFUSED);
+    await expect(program.setOutage(true).add(2)).rejects.toMatchObject(REFUSED);
   });
 
   it('does not acknowledge a write that is under way, which can be repeated with its id', async () => {
-    await using program = await running();
+    await using program = (await running()).setOutage(true);
     const write = () => program.store.transact((tx) => tx.notes.insert({ id: 2, text: '' }), { id: 'second' });
     const writing = write();
     program.time.elapsed += VALID_MS;
     await expect(writing).rejects.toMatchObject(UNKNOWN);
     await expect(write()).rejects.toMatchObject(REFUSED);
-    await program.renew();
+    await program.setOutage(false).renew();
     expect([await write(), program.ids]).toMatchObject([{ repeated: true }, [1, 2]]);
   });
 
   it('completes an erasure that is under way, but does not acknowledge it', async () => {
-    await using program = await running();
+    await using program = (await running()).setOutage(true);
     const { store } = program;
     const before = store.head;
     store.changes().subscribe({ next: () => (program.time.elapsed += VALID_MS), error() {} });
@@ -138,6 +139,108 @@ describe('a claim that is not renewed', () => {
     await next.setOutage(false).log.flush();
     await next.add(3);
     expect(next.ids).toEqual([1, 3]);
+  });
+});
+
+describe('after a pause that has outlasted the claim', () => {
+  type Store = Program['store'];
+  const insert = (store: Store, id: number) => store.transact((tx) => tx.notes.insert({ id, text: '' }));
+  const renewals = ({ bucket }: Program) => bucket.requests.filter((kind) => kind === 'putIf').length;
+
+  async function paused() {
+    const program = await running();
+    program.time.elapsed += VALID_MS;
+    return program;
+  }
+
+  it('writes share one renewal, and keep their order and their options', async () => {
+    await using program = await paused();
+    const { store } = program;
+    const before = renewals(program);
+    const options = { id: 'first' };
+    const first = store.transact((tx) => tx.notes.insert({ id: 2, text: '' }), options);
+    options.id = 'second';
+    const batches = await Promise.all([first, store.transact((tx) => tx.notes.delete(2), options), insert(store, 3)]);
+    expect(batches.map(({ offset }) => store.head - offset)).toEqual([2, 1, 0]);
+    expect([program.ids, renewals(program) - before]).toEqual([[1, 3], 1]);
+  });
+
+  it.each<[string, (store: Store) => Promise<unknown>]>([
+    ['transactAsync', (store) => store.transactAsync((tx) => Promise.resolve(tx.notes.delete(1)))],
+    ['erase', (store) => store.erase({ table: 'notes', key: 1 })],
+    ['fireTimers', (store) => store.fireTimers()],
+    ['effects.resume', (store) => store.effects.resume('emails', { from: 'latest' })],
+  ])('%s waits for a renewal', async (_, write) => {
+    await using program = await paused();
+    const before = renewals(program);
+    await write(program.store);
+    expect(renewals(program)).toBeGreaterThan(before);
+  });
+
+  it('a write uses the renewal that the overdue timer has begun', async () => {
+    await using program = await paused();
+    const before = renewals(program);
+    await Promise.all([program.wait(0), insert(program.store, 2)]);
+    expect(renewals(program) - before).toBe(1);
+  });
+
+  it('a write renews again if the renewal under way was sent before the pause', async () => {
+    await using program = await paused();
+    program.bucket.before = () => void (program.time.elapsed = 3 * VALID_MS);
+    await Promise.all([program.wait(0), insert(program.store, 2)]);
+    expect(program.ids).toEqual([1, 2]);
+  });
+
+  it('a write that was under way is acknowledged', async () => {
+    await using program = await running();
+    const writing = insert(program.store, 2);
+    program.time.elapsed += VALID_MS;
+    await writing;
+    await program.store.transactAsync(async (tx) => {
+      await turns();
+      program.time.elapsed += VALID_MS;
+      tx.notes.insert({ id: 3, text: '' });
+    });
+    expect(program.ids).toEqual([1, 2, 3]);
+  });
+
+  it('closing waits for the writes, and releases the claim', async () => {
+    const program = await paused();
+    await Promise.all([insert(program.store, 2), program.store.close()]);
+    await expect(insert(program.store, 3)).rejects.toMatchObject({ code: 'StoreClosed' });
+    await using next = await new Program(program.bucket).open();
+    expect([next.ids, next.hasWaited]).toEqual([[1, 2], false]);
+  });
+
+  it('a write is refused if another program has taken over', async () => {
+    await using program = await paused();
+    await using next = await new Program(program.bucket).open();
+    const { head } = program.store;
+    await expect(insert(program.store, 2)).rejects.toMatchObject({ code: 'LogRefused' });
+    expect([program.store.head, program.ending?.reason]).toEqual([head, 'ClaimLost']);
+    await next.add(3);
+  });
+
+  it('a failed renewal is not repeated for each write, but after the next pause', async () => {
+    await using program = (await paused()).setOutage(true);
+    await expect(program.add(2)).rejects.toMatchObject(REFUSED);
+    await expect(program.setOutage(false).add(3)).rejects.toMatchObject(REFUSED);
+    program.time.elapsed += VALID_MS;
+    await program.add(4);
+    expect(program.ids).toEqual([1, 4]);
+  });
+
+  it('a write is refused after five seconds if the bucket does not answer', async () => {
+    await using program = await paused();
+    const answer = Promise.withResolvers<never>();
+    vi.spyOn(program.bucket, 'putIf').mockReturnValueOnce(answer.promise);
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const refusal = rejectionOf(insert(program.store, 2));
+    await vi.advanceTimersByTimeAsync(5000);
+    vi.useRealTimers();
+    expect(await refusal).toMatchObject(REFUSED);
+    answer.reject(new MemoirError('LogRefused', 'the server does not answer'));
   });
 });
 

@@ -241,6 +241,11 @@ class Deployment {
     this.shown.set(store.lineage, store.head);
   }
 
+  async writeAfterPause() {
+    this.program.time.elapsed += TAKEOVER_MS;
+    await this.write();
+  }
+
   async upload() {
     const { bucket, log, store } = this.program;
     const failing = bucket.requests.length + this.random.below(4);
@@ -312,6 +317,15 @@ class Deployment {
     await this.expectReplaced(old, head);
   }
 
+  async takeOverDuringPause() {
+    const old = this.program;
+    const { head } = this.uploaded;
+    old.time.elapsed += TAKEOVER_MS;
+    await this.takeOver();
+    await expect(old.add(0)).rejects.toMatchObject({ code: 'LogRefused' });
+    await this.expectReplaced(old, head);
+  }
+
   /** The bucket still has the mark of a clean end, so a successor may use it. */
   async restartDuringOutage() {
     const { program: first, ids } = this;
@@ -340,6 +354,7 @@ class Deployment {
 }
 
 const DEPLOYS = ['deploy', 'deployOverlapping', 'crashAndRestart', 'restartDuringOutage'] as const;
+const TAKEOVERS = ['loseMachine', 'takeOverDuringOutage', 'takeOverDuringPause'] as const;
 
 it.each(testSeeds)('loses only batches that were not uploaded before a takeover, with seed %i', async (seed) => {
   const random = new TestRandom(seed);
@@ -349,8 +364,8 @@ it.each(testSeeds)('loses only batches that were not uploaded before a takeover,
   await deployment.upload();
   for (let round = 0; round < 2 * ROUNDS; round++) {
     for (let left = random.below(4); left > 0; left--)
-      await deployment[random.pick(['write', 'write', 'upload', 'resume', 'resume', 'erase'] as const)]();
-    await deployment[random.pick([...DEPLOYS, ...DEPLOYS, 'loseMachine', 'takeOverDuringOutage'] as const)]();
+      await deployment[random.pick(['write', 'writeAfterPause', 'upload', 'resume', 'resume', 'erase'] as const)]();
+    await deployment[random.pick([...DEPLOYS, ...DEPLOYS, ...TAKEOVERS] as const)]();
   }
   await deployment.resume();
   await deployment.program.store.close();
