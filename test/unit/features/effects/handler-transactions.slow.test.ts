@@ -1,5 +1,4 @@
 import { spawnSync } from 'node:child_process';
-import { join } from 'node:path';
 
 import { fileLogs } from 'memoir/stores';
 import { describe, expect, it } from 'vitest';
@@ -13,10 +12,9 @@ import { ada, ledger, ledgerCluster } from '../../../support/state-machines/ledg
 import { openTeams } from '../../../support/stores/teams.js';
 
 describe('a transaction that fails in an async function which nobody awaits', () => {
-  const program = buildProgram(join(import.meta.dirname, '../../../support/processes/unawaited-writes.ts'));
-
   async function run(...args: readonly string[]) {
-    const { status, stdout } = spawnSync(process.execPath, [await program, ...args], { encoding: 'utf8' });
+    const program = await buildProgram('test/support/processes/unawaited-writes.ts');
+    const { status, stdout } = spawnSync(process.execPath, [program, ...args], { encoding: 'utf8' });
     return { status, ...(JSON.parse(stdout) as object) };
   }
 
