@@ -167,7 +167,7 @@ export class WritableStore<S extends Tables, E extends Events, IsAsync extends b
   #undo(target: UndoTarget, options: object): unknown {
     this.#parts.bodyReads.noteWrite('undo');
     const run = () => undo(this.#parts, this.#writer, target, options);
-    return (isRange(target) || isDryRun(options) ? this.#afterEarlierCalls(run) : this.#afterHold(run));
+    return isRange(target) || isDryRun(options) ? this.#afterEarlierCalls(run) : this.#afterHold(run);
   }
 
   /** The type of the result depends on the options: see `MergeMethod`. */

@@ -17,7 +17,7 @@ export interface LogClaim {
   refusal(): MemoirError | undefined;
   /**
    * Renews a claim that has expired, for a write that can wait. Resolves when that has succeeded, failed or taken too
-   * long. Undefined if the claim is valid, or if such a wait has recently been in vain.
+   * long. Undefined if the claim is valid, or if such a wait has recently failed.
    */
   renewal(): Promise<void> | undefined;
   /** Set by the store. Called after each renewal, and once the claim has expired, before it can be taken over. */

@@ -35,7 +35,7 @@ export class ClaimTerm implements LogClaim {
   readonly #sent = new Map<number, Deadline>();
   #end = PASSED;
   #renewal: Promise<void> | undefined;
-  /** After a wait in vain, writes are refused immediately until this time, so that an outage does not delay each one. */
+  /** After a failed wait, writes are refused immediately until this time, so that an outage delays few of them. */
   #nextWait = PASSED;
 
   constructor(url: string, takeoverMs: number, clocks: Clocks) {

@@ -169,12 +169,21 @@ describe('after a pause that has outlasted the claim', () => {
     ['transactAsync', (store) => store.transactAsync((tx) => Promise.resolve(tx.notes.delete(1)))],
     ['erase', (store) => store.erase({ table: 'notes', key: 1 })],
     ['fireTimers', (store) => store.fireTimers()],
-    ['effects.resume', (store) => store.effects.resume('emails', { from: 'latest' })],
   ])('%s waits for a renewal', async (_, write) => {
     await using program = await paused();
     const before = renewals(program);
     await write(program.store);
     expect(renewals(program)).toBeGreaterThan(before);
+  });
+
+  it('effects.skip waits for a renewal', async () => {
+    await using program = await running();
+    const { store } = program;
+    program.onDelivery = () => Promise.reject(new Error('the receiver is down'));
+    await store.transact((tx) => void tx.emit('Added', { id: 2 }));
+    program.time.elapsed += VALID_MS;
+    await store.effects.skip(store.effects.due()[0]!.key);
+    expect(store.effects.due()).toEqual([]);
   });
 
   it('a write uses the renewal that the overdue timer has begun', async () => {
