@@ -113,6 +113,7 @@ class WatchedPromise<A> extends Promise<A> {
     this.#watch = watch;
   }
 
+  // oxlint-disable-next-line unicorn/no-thenable -- this is a promise
   override then<B = A, C = never>(
     onValue?: ((value: A) => B | PromiseLike<B>) | null,
     onError?: ((error: unknown) => C | PromiseLike<C>) | null,

@@ -37,7 +37,7 @@ describe('a delivery is repeated after a failure that its handler has not awaite
     const attempts: number[] = [];
     const check = commandOn(ledger.tables)(z.number(), (_, attempt) => {
       attempts.push(attempt);
-      if (attempt === 1) throw new Rejection('TooEarly');
+      if (attempt === 1) throw new Rejection('TooEarly', 'try again');
     });
     const checks = effects({
       name: 'checks',

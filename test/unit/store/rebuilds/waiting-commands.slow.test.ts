@@ -129,7 +129,8 @@ describe('a command that waits for a rebuild', () => {
     await store.transact(() => undefined);
     vi.advanceTimersByTime(999);
     release();
-    while (reads < 2) await Promise.race([store.waitForRebuilds(), new Promise(setImmediate)]);
+    await store.waitForRebuilds();
+    expect(reads).toBe(2);
     vi.advanceTimersByTime(1);
     vi.useRealTimers();
     expect(await total).toMatchObject({ value: 60 });
