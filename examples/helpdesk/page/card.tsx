@@ -1,8 +1,9 @@
 import type { ResultOf } from 'memoir/query';
-import { memo, useState } from 'react';
+import { memo } from 'react';
 
 import type { board } from '../queries.ts';
 import { nameOf } from './agent.ts';
+import { AnswerForm, type Draft } from './answer-form.tsx';
 
 export type Ticket = ResultOf<typeof board>[number];
 type Action<More = unknown> = (input: { ticket: number } & More) => unknown;
@@ -12,6 +13,8 @@ interface CardProps {
   /** The agent who can work on it. Nobody can change the past. */
   readonly viewer: string | undefined;
   readonly isWaiting: boolean;
+  readonly draft: Draft | undefined;
+  readonly onDraft: (ticket: number, draft: Draft | undefined) => void;
   readonly onTake: Action;
   readonly onAnswer: Action<{ text: string }>;
   readonly onClose: Action;
@@ -19,13 +22,12 @@ interface CardProps {
 }
 
 /** Unchanged rows stay the same objects, so `memo` renders only the cards that have changed. */
-export const Card = memo(function Card({ ticket, viewer, isWaiting, ...actions }: CardProps) {
+export const Card = memo(function Card({ ticket, viewer, isWaiting, draft, onDraft, ...actions }: CardProps) {
   const { id, subject, status, agent, customer, messages } = ticket;
-  const [isWriting, setWriting] = useState(false);
   const isMine = agent === viewer && status !== 'closed';
-  const send = (form: FormData) => {
-    actions.onAnswer({ ticket: id, text: form.get('text') as string });
-    setWriting(false);
+  const send = ({ text }: Draft) => {
+    actions.onAnswer({ ticket: id, text });
+    onDraft(id, undefined);
   };
   return (
     <article aria-label={subject} className={isWaiting ? 'waiting' : undefined}>
@@ -34,23 +36,16 @@ export const Card = memo(function Card({ ticket, viewer, isWaiting, ...actions }
       </small>
       <h4>{subject}</h4>
       <p>{messages[0]?.text}</p>
-      {viewer && isWriting && (
-        <form action={send}>
-          <input
-            name="text"
-            aria-label="Your answer"
-            placeholder="Type, then Enter"
-            pattern=".*\S.*"
-            required
-            autoFocus
-          />
-        </form>
+      {viewer && draft && (
+        <AnswerForm draft={draft} onChange={(next) => onDraft(id, next)} onSend={() => send(draft)} />
       )}
       <footer>
         {viewer && status !== 'closed' && agent === null && (
           <button onClick={() => actions.onTake({ ticket: id })}>Take</button>
         )}
-        {(isMine || isWriting) && <button onClick={() => setWriting(!isWriting)}>Answer</button>}
+        {viewer && (isMine || draft) && (
+          <button onClick={() => onDraft(id, draft ? undefined : { text: '', caret: 0 })}>Answer</button>
+        )}
         {isMine && <button onClick={() => actions.onClose({ ticket: id })}>Close</button>}
         {viewer && status === 'closed' && <button onClick={() => actions.onReopen({ ticket: id })}>Reopen</button>}
         {agent !== null && (

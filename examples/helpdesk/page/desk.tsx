@@ -1,9 +1,10 @@
 import { Rejection } from 'memoir/commands';
 import { useCommand, useLive, useStatus } from 'memoir/react';
-import { useEffect, useState } from 'react';
+import { useCallback, useEffect, useState } from 'react';
 
 import { allMessages, board } from '../queries.ts';
 import { nameOf, type DeskClient } from './agent.ts';
+import type { Draft } from './answer-form.tsx';
 import { Card, type Ticket } from './card.tsx';
 
 const STATUSES = ['open', 'answered', 'closed'] as const;
@@ -20,6 +21,13 @@ export function Desk({ agent, client }: { agent: string; client: DeskClient }) {
   const close = useCommand(client, 'close');
   const reopen = useCommand(client, 'reopen');
   const unsent = new Set(waiting.map(({ input }) => (input as { ticket: number }).ticket));
+
+  // The desk keeps the drafts, because a card loses its state when it changes column.
+  const [drafts, setDrafts] = useState<Readonly<Record<number, Draft | undefined>>>({});
+  const setDraft = useCallback(
+    (ticket: number, draft?: Draft) => setDrafts((all) => ({ ...all, [ticket]: draft })),
+    [],
+  );
 
   const isOffline = connection === 'offline';
   const head = position?.offset ?? 1;
@@ -71,6 +79,8 @@ export function Desk({ agent, client }: { agent: string; client: DeskClient }) {
                   ticket={ticket}
                   viewer={offset === undefined ? agent : undefined}
                   isWaiting={unsent.has(ticket.id)}
+                  draft={drafts[ticket.id]}
+                  onDraft={setDraft}
                   onTake={take.run}
                   onAnswer={answer.run}
                   onClose={close.run}

@@ -81,6 +81,36 @@ it('keeps a refused answer through reloads, until its agent dismisses it', async
   expect(await bob.getByRole('alert').count()).toBe(1);
 });
 
+it('keeps a half-typed answer, its focus and its caret when the card changes column', async () => {
+  const { url } = await start();
+  const [page] = await openPages(url);
+  const bob = page!.getByRole('region', { name: 'Bob' });
+  const agent = { user: { id: 'bob' }, headers: { 'x-agent': 'bob' } };
+  using otherTab = connect({ url: `${url}/api`, store: 'acme', tables, commands, ...agent });
+  const answerIn = (status: string) => card(bob, status, 'Locked out').getByLabel('Your answer');
+  await click(card(bob, 'answered', 'Locked out'), 'Answer');
+  await page!.keyboard.type('Try ain');
+  for (const _ of 'ain') await page!.keyboard.press('ArrowLeft');
+  await page!.keyboard.type('a');
+
+  await otherTab.run('reopen', { ticket: 2 });
+  await answerIn('open').waitFor();
+  await page!.keyboard.type('g');
+  expect(await answerIn('open').inputValue()).toBe('Try again');
+
+  // A look at the past keeps the answer, and a card that moves does not take the focus from another control.
+  await bob.getByRole('slider').press('Home');
+  await bob.getByLabel('Your answer').waitFor({ state: 'detached' });
+  await bob.getByRole('slider').press('End');
+  await otherTab.run('close', { ticket: 2 });
+  await answerIn('closed').waitFor();
+  expect(await bob.locator('[type=range]:focus').count()).toBe(1);
+
+  await answerIn('closed').press('Enter');
+  await card(bob, 'answered', 'Locked out').getByText('Try again').waitFor();
+  expect(await bob.getByLabel('Your answer').count()).toBe(0);
+});
+
 it('refuses an answer that has only spaces', async () => {
   const { url } = await start();
   const agent = { user: { id: 'bob' }, headers: { 'x-agent': 'bob' } };
