@@ -3,6 +3,18 @@ import { whenReleased } from './press.js';
 
 export type RequestValues = Readonly<Record<string, string | number | boolean | undefined>>;
 
+/** The time after which a load that got no answer is tried again, in ms. */
+const RETRY_MS = 2000;
+
+/** The network or the program is down. */
+export class NoAnswer extends Error {
+  override readonly message = 'The program does not answer.';
+}
+
+export function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}
+
 /** Sends a request to the inspector's server. Undefined, empty and false parameters are left out. */
 export async function ask<N extends keyof Answers>(
   name: N,
@@ -13,15 +25,20 @@ export async function ask<N extends keyof Answers>(
   for (const [key, value] of Object.entries(values))
     if (value !== undefined && value !== '' && value !== false) search.set(key, value === true ? '1' : String(value));
   const writes = { method: 'POST', headers: { 'x-memoir-inspector': '1' } };
-  const response = await fetch(`./${name}?${search}`, name === 'undo' ? writes : { signal });
+  const response = await fetch(`./${name}?${search}`, name === 'undo' ? writes : { signal }).catch(rethrow);
   const type = response.headers.get('content-type') ?? '';
   if (type.startsWith('text/plain')) throw new Error(await response.text());
   // A response that is not JSON comes from something in front of the inspector, such as a login page.
   if (type !== 'application/json') throw new Error('Something else has answered. Load the page again.');
-  const answer = (await response.json()) as Answers[N] | { readonly error: string };
+  const answer = (await response.json().catch(rethrow)) as Answers[N] | { readonly error: string };
   await whenReleased();
   if (!response.ok) throw new Error((answer as { readonly error: string }).error);
   return answer as Answers[N];
+}
+
+/** `fetch` reports a failed connection as a TypeError. */
+function rethrow(error: unknown): never {
+  throw error instanceof TypeError ? new NoAnswer() : error;
 }
 
 /** It should end early once `isStale` returns true. */
@@ -29,12 +46,13 @@ type Task = (isStale: () => boolean) => Promise<void>;
 
 /**
  * Runs one task at a time. Of those that arrive in the meantime, only the newest is run, so that a slider can be
- * dragged.
+ * dragged. A task that gets no answer is tried again, until another task replaces it.
  */
 export class Newest {
   #next: Task | undefined;
   #refresh: Task | undefined;
   #isRunning = false;
+  #retry: ReturnType<typeof setTimeout> | undefined;
   readonly #onError: (error: unknown) => void;
 
   constructor(onError: (error: unknown) => void) {
@@ -67,9 +85,19 @@ export class Newest {
       const isRefresh = task === this.#refresh;
       if (isRefresh) this.#refresh = undefined;
       else this.#next = undefined;
-      await task(isStale).catch(this.#onError);
+      await this.#attempt(task, isStale);
       if (isRefresh && isStale()) this.#refresh ??= task;
     }
     this.#isRunning = false;
+  }
+
+  async #attempt(task: Task, isStale: () => boolean): Promise<void> {
+    clearTimeout(this.#retry);
+    try {
+      await task(isStale);
+    } catch (error) {
+      if (error instanceof NoAnswer) this.#retry = setTimeout(() => this.refresh(task), RETRY_MS);
+      this.#onError(error);
+    }
   }
 }

@@ -27,10 +27,20 @@ export function keyed<E extends HTMLElement>(key: string | number, element: E): 
   return element;
 }
 
+/** Shows a value in a control. Text that the user is typing there stays, unless the value has changed. */
+export function fill(control: HTMLInputElement | HTMLSelectElement, value: string): void {
+  if (control !== document.activeElement || value !== control.dataset['filled']) control.value = value;
+  control.dataset['filled'] = value;
+}
+
 /** True if a node has the focus, or selected text. */
 export function isInUse(node: Node): boolean {
+  return node.contains(document.activeElement) || hasSelectedText(node);
+}
+
+export function hasSelectedText(node: Node): boolean {
   const selection = getSelection();
-  return node.contains(document.activeElement) || (selection?.type === 'Range' && selection.containsNode(node, true));
+  return selection?.type === 'Range' && selection.containsNode(node, true);
 }
 
 function idOf(node: Node): string {

@@ -1,13 +1,13 @@
 import type { Bounds, Schema } from '../answers.js';
 import { ActivityView } from './screens/activity-view.js';
 import { BatchPanel } from './screens/batch-panel.js';
-import { ask, Newest } from './client.js';
+import { ask, messageOf, Newest, NoAnswer } from './client.js';
 import { h } from './dom.js';
 import { draw } from './draw.js';
 import { showKeys, listenToKeys } from './keys.js';
 import { logView, streamView } from './screens/log-view.js';
 import { Navigation } from './navigation.js';
-import { hashOf, placeIn, type Place } from './place.js';
+import { changePlace, hashOf, placeIn, type Place } from './place.js';
 import { QueryView } from './screens/query-view.js';
 import { RowPanel } from './screens/row-panel.js';
 import type { Part, Screen } from './screen.js';
@@ -33,7 +33,10 @@ class Page implements Screen {
   readonly #outdated = h('p', { className: 'outdated', role: 'alert', hidden: true });
   readonly #bar: TimeBar;
   readonly #body = h('main');
-  readonly #moments = new Newest((error) => this.fail(error));
+  readonly #moments = new Newest((error) => {
+    this.#bar.showError(error);
+    this.#navigation.show({ sizes: [] });
+  });
   #view: Part | undefined;
   #panel: Part | undefined;
   #shown = '';
@@ -87,7 +90,7 @@ class Page implements Screen {
 
   go(change: Partial<Place>): void {
     this.#message.hidden = true;
-    const place = { ...this.place, ...change };
+    const place = changePlace(this.place, change);
     const hash = hashOf(place);
     if (hash === location.hash) return;
     // Moving in time adds no history entry, so the back button returns to the previous table or row.
@@ -130,6 +133,7 @@ class Page implements Screen {
       this.#body.replaceChildren(this.#view.element);
     }
     this.#shown = shown;
+    this.#panel?.close?.();
     this.#panel?.element.remove();
     this.#panel = row !== '' ? new RowPanel(this) : batch !== undefined ? new BatchPanel(this) : undefined;
     if (row === '') this.mark([]);
@@ -177,8 +181,7 @@ class Page implements Screen {
         // After a deploy, `memoir studio` replaces its store, and no batch need follow.
         if (bounds.head === head) this.#moments.refresh(() => this.#showMoment().catch(() => undefined));
       } catch (error) {
-        // `fetch` throws a TypeError if there is no answer.
-        if (error instanceof TypeError) this.tell('The program does not answer. The page tries again.', true);
+        if (error instanceof NoAnswer) this.tell(`${error.message} The page tries again.`, true);
         else this.fail(error);
         await pause(MESSAGE_MS);
       }
@@ -214,7 +217,7 @@ class Page implements Screen {
   }
 
   fail(error: unknown): void {
-    this.tell(error instanceof Error ? error.message : String(error), true);
+    this.tell(messageOf(error), true);
   }
 
   mark(offsets: readonly number[]): void {
@@ -233,5 +236,5 @@ try {
   const [schema, bounds] = await Promise.all([ask('schema'), ask('moment')]);
   void new Page(schema, bounds);
 } catch (error) {
-  document.body.replaceChildren(h('p', { className: 'empty' }, error instanceof Error ? error.message : String(error)));
+  document.body.replaceChildren(h('p', { className: 'empty' }, messageOf(error)));
 }

@@ -53,7 +53,7 @@ export class Navigation {
   }
 
   /** Shows the sizes of the tables, and which have changed. */
-  show(moment: MomentInfo): void {
+  show(moment: Pick<MomentInfo, 'sizes'>): void {
     const sizes = new Map(moment.sizes);
     for (const { element, note, view, name } of this.#entries) {
       if (view !== 'table') continue;

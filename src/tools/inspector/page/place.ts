@@ -10,6 +10,8 @@ export interface Place {
   readonly index: string;
   readonly sort: string;
   readonly reverse: boolean;
+  /** The cursors at which the pages from the second to the shown one begin, with commas between them. */
+  readonly pages: string;
   /** The statement of the SQL tab. */
   readonly sql: string;
   /** True if the count of the table, or the result of the statement, is drawn through time. */
@@ -37,6 +39,7 @@ export function placeIn(hash: string): Place {
     index: text('index'),
     sort: text('sort'),
     reverse: text('reverse') !== '',
+    pages: text('pages'),
     sql: text('sql'),
     chart: text('chart') !== '',
     table: text('table'),
@@ -45,6 +48,15 @@ export function placeIn(hash: string): Place {
     row: text('row'),
     batch: count('batch'),
   };
+}
+
+/** A cursor is valid only as long as these stay the same. */
+const LISTING = ['view', 'name', 'where', 'index', 'sort', 'reverse'] as const;
+
+/** Applies a change. Another table, filter or order begins at its first page. */
+export function changePlace(place: Place, change: Partial<Place>): Place {
+  const next = { ...place, ...change };
+  return LISTING.every((name) => next[name] === place[name]) ? next : { ...next, pages: '' };
 }
 
 export function hashOf(place: Place): string {

@@ -1,5 +1,5 @@
 import type { Bounds, RowLink, Schema } from '../answers.js';
-import type { Place } from './place.js';
+import { hashOf, type Place } from './place.js';
 
 /** What all parts of the page share. */
 export interface Screen {
@@ -28,7 +28,8 @@ export interface Screen {
 
 /**
  * A part of the page. Only the user interrupts or replaces anything. New batches wait for running loads
- * (`Newest.refresh`) and clicks (`whenReleased`), and then change only the nodes that differ (`draw`).
+ * (`Newest.refresh`) and clicks (`whenReleased`), and then change only the nodes that differ (`draw`). If a load
+ * fails, the part shows the error in place of its old content, which belongs to another moment or place.
  */
 export interface Part {
   readonly element: HTMLElement;
@@ -40,6 +41,11 @@ export interface Part {
   showSchema?(): void;
   /** Called when the part is replaced. */
   close?(): void;
+}
+
+/** Identifies the list that the view shows. While the id stays the same, only new batches change the rows. */
+export function listIdOf({ place, historyId }: Screen): string {
+  return `${historyId} ${hashOf({ ...place, row: '', batch: undefined, chart: false })}`;
 }
 
 /** Opens a row beside the view, at the same moment. */

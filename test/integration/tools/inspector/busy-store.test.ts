@@ -249,7 +249,7 @@ it.each(['a folder', 'PostgreSQL'])('memoir studio shows the streams and project
 
   await click(page, 'Streams');
   await click(page, 'Next');
-  await page.getByText('101 to 200').waitFor();
+  await page.getByText('Page 2: 100 of').waitFor();
   expect(await cell(page, 'counter').count()).toBe(0);
   await page.getByLabel('Filter').fill('count');
   await page.keyboard.press('Enter');

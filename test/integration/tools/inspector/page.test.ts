@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { createStore, describeSchema, table } from 'memoir';
 import { inspector, serveInspector } from 'memoir/inspector';
 import { sessionTables } from 'memoir/server';
-import { chromium, type Browser, type Page } from 'playwright';
+import { chromium, type Browser, type Page, type Route } from 'playwright';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
 import {
@@ -35,7 +35,10 @@ async function visit(url: string, width = 1200): Promise<Page> {
   const page = await browser.newPage({ viewport: { width, height: 700 }, timezoneId: 'Europe/Paris' });
   const problems: string[] = [];
   page.on('pageerror', (error) => problems.push(String(error)));
-  page.on('console', (message) => message.type() === 'error' && problems.push(message.text()));
+  page.on('console', (message) => {
+    // Some tests cut the network.
+    if (message.type() === 'error' && !message.text().includes('INTERNET_DISCONNECTED')) problems.push(message.text());
+  });
   onTestFinished(async () => {
     await page.close();
     expect(problems).toEqual([]);
@@ -394,5 +397,285 @@ describe('the SQL tab', () => {
     const { page } = await open();
     await page.getByRole('button', { name: 'SQL' }).click();
     await see(page, 'Run "memoir studio ./data"');
+  });
+});
+
+const click = (page: Page, name: string) => page.getByRole('button', { name, exact: true }).click();
+const firstCell = (page: Page) => page.locator('tbody td').first().textContent();
+
+/** Goes to a place, as a pasted link does. */
+async function goTo(page: Page, hash: string): Promise<void> {
+  await page.goto(new URL(`#${hash}`, page.url()).href);
+}
+
+describe('Undo', () => {
+  it('undoes once if the second click of a double click comes before the answer', async () => {
+    const { page, store } = await open({ allowUndo: true });
+    const answer = Promise.withResolvers<void>();
+    let requests = 0;
+    await page.route('**/undo?*', async (route) => {
+      requests++;
+      await answer.promise;
+      await route.continue();
+    });
+    await click(page, 'Open batch');
+    await page.getByRole('button', { name: 'Undo' }).dblclick();
+    await page.keyboard.press('Enter');
+    answer.resolve();
+    await see(page, 'Batch #4');
+    expect([requests, store.head]).toEqual([1, 4]);
+  });
+
+  it('undoes once if the second click comes after the answer, and redoes with a new click', async () => {
+    const { page, store } = await open({ allowUndo: true });
+    await click(page, 'Open batch');
+    await click(page, 'Undo');
+    await see(page, 'Batch #4');
+    const undo = page.getByRole('button', { name: 'Undo' });
+    await undo.hover();
+    await page.mouse.down({ clickCount: 2 });
+    await page.mouse.up({ clickCount: 2 });
+    await page.waitForTimeout(300);
+    expect(store.head).toBe(4);
+    await undo.click();
+    await see(page, 'Undone by batch 5');
+  });
+
+  it('can be clicked again after it has failed', async () => {
+    const { page, store } = await open({ allowUndo: true });
+    await page.route('**/undo?*', (route) => route.abort('internetdisconnected'), { times: 1 });
+    await click(page, 'Open batch');
+    await click(page, 'Undo');
+    await see(page, 'The program does not answer.');
+    expect(store.head).toBe(3);
+    await click(page, 'Undo');
+    await see(page, 'Undone by batch 4');
+  });
+});
+
+describe('while the network is cut', () => {
+  const count = 'view=sql&sql=select count(*) from tasks';
+
+  it.each([
+    { part: 'SQL', within: '.view', from: count, to: `${count}&at=2`, old: '249', now: '250' },
+    {
+      part: 'a query',
+      within: '.view',
+      from: 'view=query&name=size',
+      to: 'view=query&name=size&at=2',
+      old: '249',
+      now: '250',
+    },
+    { part: 'a table', within: '.view', from: 'at=3', to: 'at=2', old: '249 rows', now: '250 rows' },
+    { part: 'the log', within: '.view', from: 'view=log&at=1', to: 'view=log&actor=bob', old: 'ada', now: 'bob' },
+    { part: 'a batch', within: 'aside', from: 'batch=3', to: 'batch=2', old: 't0002', now: 't0001' },
+    { part: 'the header', within: '.time', from: 'at=3', to: 'at=2', old: 'ada', now: 'bob' },
+  ])('$part shows an error in place of the old answer, and later the new one', async ({ within, ...step }) => {
+    const sql = sqlOn(describeSchema({ tables }));
+    const { page } = await open({ sql, queries: { size: (view) => [{ size: view.tasks.size }] } });
+    const text = () => page.locator(within).innerText();
+    await goTo(page, step.from);
+    await expect.poll(text).toContain(step.old);
+    await page.context().setOffline(true);
+    await goTo(page, step.to);
+    await expect.poll(text).toContain('The program does not answer.');
+    expect(await text()).not.toContain(step.old);
+    await page.context().setOffline(false);
+    await expect.poll(text).toContain(step.now);
+    expect(await text()).not.toContain('does not answer');
+  });
+
+  it('the open row and the sizes of the tables disappear, and return for the new moment', async () => {
+    const { page } = await open();
+    const panel = page.getByRole('complementary');
+    await rowOf(page, 't0001').click();
+    await panel.getByRole('definition').filter({ hasText: 'true' }).waitFor();
+    await page.context().setOffline(true);
+    await page.getByRole('slider').fill('1');
+    await panel.getByText('The program does not answer.').waitFor();
+    expect(await panel.getByRole('definition').count()).toBe(0);
+    await page.locator('nav', { hasNotText: '249' }).waitFor();
+    await page.context().setOffline(false);
+    await panel.getByRole('definition').filter({ hasText: 'false' }).waitFor();
+    await page.locator('nav', { hasText: '250' }).waitFor();
+  });
+});
+
+describe('the back button', () => {
+  it.each([
+    { hash: 'name=tasks', label: 'Filter', texts: ['t0010', 't0020'], list: 'tbody' },
+    { hash: 'view=log', label: 'Actor', texts: ['bob', 'ada'], list: '.batches' },
+  ])('restores the box "$label" while it has the focus', async ({ hash, label, texts, list }) => {
+    const { page } = await open();
+    const box = page.getByLabel(label);
+    const seeOnly = (text: string) =>
+      page.locator(list, { hasText: text, hasNotText: texts.find((other) => other !== text)! }).waitFor();
+    await goTo(page, hash);
+    for (const text of texts) {
+      await box.fill(text);
+      await box.press('Enter');
+      await seeOnly(text);
+    }
+    await page.goBack();
+    await seeOnly(texts[0]!);
+    expect(await box.inputValue()).toBe(texts[0]);
+    await box.fill('half typed');
+    await goTo(page, `${new URL(page.url()).hash.slice(1)}&at=2`);
+    await page.locator('.position', { hasText: '#2 of' }).waitFor();
+    expect(await box.inputValue()).toBe('half typed');
+  });
+
+  it('returns to a batch while the next one is still loading', async () => {
+    const { page } = await open();
+    await goTo(page, 'batch=3');
+    await see(page, 'Batch #3');
+    const loading = Promise.withResolvers<Route>();
+    await page.route('**/batch?at=2', loading.resolve);
+    await goTo(page, 'batch=2');
+    const route = await loading.promise;
+    await page.goBack();
+    await Promise.all([page.waitForResponse('**/batch?at=3'), route.continue()]);
+    await see(page, 'Batch #3');
+  });
+});
+
+describe('the pages of a table', () => {
+  it.each(['', 'index=byPriority&reverse=true', 'sort=title', 'where=done = false'])(
+    'are in the link, with "%s"',
+    async (listing) => {
+      const { page } = await open();
+      await goTo(page, listing);
+      await page.reload();
+      await see(page, '1 to 100 of');
+      await click(page, 'Next');
+      await see(page, 'Page 2: 100 of 249 rows');
+      const second = await page.locator('tbody').textContent();
+      await click(page, 'Next');
+      await see(page, 'Page 3');
+      const third = await page.locator('tbody').textContent();
+      await page.reload();
+      await see(page, 'Page 3');
+      expect(await page.locator('tbody').textContent()).toBe(third);
+      await click(page, 'Previous');
+      await see(page, 'Page 2');
+      expect(await page.locator('tbody').textContent()).toBe(second);
+    },
+  );
+
+  it('begin again with another filter, order or table, and the back button returns to the page', async () => {
+    const { page } = await open();
+    await see(page, '1 to 100 of 249 rows');
+    await click(page, 'Next');
+    const changes = [
+      () =>
+        page
+          .getByLabel('Filter')
+          .fill('Task')
+          .then(() => page.keyboard.press('Enter')),
+      () => click(page, 'priority'),
+      () => page.getByRole('button', { name: 'stock' }).click(),
+    ];
+    for (const change of changes) {
+      await see(page, 'Page 2');
+      expect(await firstCell(page)).toBe('t0101');
+      await change();
+      await see(page, /^1 to \d+ of/);
+      await page.goBack();
+    }
+  });
+
+  it('turn only once while the next page is loading', async () => {
+    const { page } = await open();
+    await see(page, '1 to 100 of 249 rows');
+    const loading = Promise.withResolvers<Route>();
+    await page.route('**/rows?*', loading.resolve, { times: 1 });
+    await page.getByRole('button', { name: 'Next' }).dblclick();
+    await (await loading.promise).continue();
+    await see(page, 'Page 2');
+    expect([await firstCell(page), page.url()]).toEqual(['t0101', expect.not.stringContaining('%2C')]);
+  });
+
+  it('are described correctly at an earlier moment', async () => {
+    const notes = table(t.strict({ id: t.number }), { primaryKey: 'id' });
+    const store = createStore({ tables: { notes } });
+    for (const [from, length] of [
+      [0, 10],
+      [200, 45],
+      [10, 190],
+    ] as const)
+      store.transact((tx) => Array.from({ length }, (_, i) => tx.notes.insert({ id: from + i })));
+    const page = await visit((await serve(inspector(store))).url);
+    await click(page, 'Next');
+    await see(page, 'Page 2: 100 of 245 rows');
+    await page.getByRole('slider').fill('2');
+    await see(page, 'Page 2: 45 of 55 rows');
+    await page.getByRole('slider').fill('1');
+    await see(page, 'This page is empty at this moment.');
+    await click(page, 'Previous');
+    await see(page, '1 to 10 of 10 rows');
+  });
+});
+
+describe('a live list that is sorted newest first', () => {
+  const OUTDATED = 'These rows are out of date.';
+
+  async function openNewestFirst(hash: string) {
+    const { page, store } = await open({
+      sql: sqlOn(describeSchema({ tables })),
+      queries: { newest: (view) => [...view.tasks.scan()].toReversed().slice(0, 50) },
+    });
+    await goTo(page, hash);
+    await expect.poll(() => firstCell(page)).toBe('t0249');
+    const add = (id: string) =>
+      store.transact((tx) => tx.tasks.insert({ id, title: 'New', priority: 1, done: false, note: undefined }));
+    return { page, store, add };
+  }
+
+  it.each(['reverse=true', 'view=query&name=newest', 'view=sql&sql=select * from tasks order by id desc'])(
+    'keeps selected text in place, and offers the current rows: %s',
+    async (hash) => {
+      const { page, add } = await openNewestFirst(hash);
+      const cell = page.getByText('Task 245', { exact: true });
+      await cell.selectText();
+      const box = await cell.boundingBox();
+      add('u1');
+      await see(page, OUTDATED);
+      expect([await cell.boundingBox(), await page.evaluate('String(getSelection())')]).toEqual([box, 'Task 245']);
+      await click(page, 'Show the current rows');
+      await rowOf(page, 'u1').waitFor();
+      expect(await page.getByText(OUTDATED).count()).toBe(0);
+    },
+  );
+
+  it('keeps the open row in place, also when another is opened, and follows again when it is closed', async () => {
+    const { page, store, add } = await openNewestFirst('reverse=true');
+    await rowOf(page, 't0245').click();
+    await page.locator('tr[aria-selected=true]').waitFor();
+    store.transact((tx) => tx.tasks.update('t0245', { title: 'Changed in place' }));
+    await rowOf(page, 'Changed in place').waitFor();
+    add('u1');
+    await see(page, OUTDATED);
+    await rowOf(page, 't0244').click();
+    await page.locator('tr[aria-selected=true]', { hasText: 't0244' }).waitFor();
+    expect(await firstCell(page)).toBe('t0249');
+    await page.keyboard.press('Escape');
+    await rowOf(page, 'u1').waitFor();
+    add('u2');
+    await rowOf(page, 'u2').waitFor();
+  });
+
+  it('does not keep a selected row when the user moves through time, or when the row is erased', async () => {
+    const store = createStore({ tables: { notes: table(t.strict({ id: t.string }), { primaryKey: 'id' }) } });
+    store.transact((tx) => tx.notes.insert({ id: 'n1' }));
+    const page = await visit(`${(await serve(inspector(store))).url}#reverse=true`);
+    await rowOf(page, 'n1').click();
+    store.transact((tx) => tx.notes.insert({ id: 'n2' }));
+    await see(page, OUTDATED);
+    await page.getByRole('slider').fill('0');
+    await see(page, 'The table is empty at this moment.');
+    await page.keyboard.press('End');
+    await rowOf(page, 'n1').waitFor();
+    await store.erase({ table: 'notes', key: 'n1' });
+    await rowOf(page, 'n1').waitFor({ state: 'detached' });
   });
 });

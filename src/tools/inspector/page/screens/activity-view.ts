@@ -33,6 +33,7 @@ export class ActivityView implements Part {
 
   close(): void {
     clearInterval(this.#timer);
+    this.#loads.cancel();
   }
 
   #load(): void {

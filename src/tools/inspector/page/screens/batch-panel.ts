@@ -1,6 +1,7 @@
 import type { BatchAnswer, ShownChange } from '../../answers.js';
-import { ask, Newest } from '../client.js';
+import { ask, messageOf, Newest } from '../client.js';
 import { button, countOf, dim, formatNumber, h, iconButton, link } from '../dom.js';
+import { draw } from '../draw.js';
 import { openRow, type Part, type Screen } from '../screen.js';
 import { changeNodes, keyNodes, metaNodes, textNodes, timeNode, valueNode } from '../values.js';
 import { showAll } from './text-dialog.js';
@@ -10,34 +11,47 @@ export class BatchPanel implements Part {
   readonly element = h('aside', { ariaLabel: 'Batch' });
   readonly #screen: Screen;
   readonly #loads: Newest;
+  readonly #additions = new Newest((error) => this.#screen.fail(error));
   #shown = '';
 
   constructor(screen: Screen) {
     this.#screen = screen;
-    this.#loads = new Newest((error) => screen.fail(error));
+    this.#loads = new Newest((error) => this.#showError(error));
   }
 
   update(): void {
+    this.#loads.run(() => this.#load());
+  }
+
+  close(): void {
+    this.#loads.cancel();
+    this.#additions.cancel();
+  }
+
+  async #load(): Promise<void> {
     const { batch } = this.#screen.place;
     // Only an erasure or a restore changes a batch, so do not reload the one that is shown.
     const shown = `${batch} ${this.#screen.historyId}`;
     if (batch === undefined || shown === this.#shown) return;
-    this.#loads.run(async () => {
-      this.#show(await ask('batch', { at: batch }));
-      this.#shown = shown;
-    });
+    this.#show(await ask('batch', { at: batch }));
+    this.#shown = shown;
+  }
+
+  #showError(error: unknown): void {
+    this.#shown = '';
+    draw(this.element, this.#header('Batch'), h('p', { className: 'empty' }, messageOf(error)));
+  }
+
+  #header(title: string): HTMLElement {
+    const close = iconButton('close', 'Close (Esc)', () => this.#screen.go({ batch: undefined }));
+    return h('header', {}, h('h2', {}, title), close);
   }
 
   #show(batch: BatchAnswer): void {
     const { offset, at, id, meta, command, changes, eventCount } = batch;
     this.element.scrollTop = 0;
     this.element.replaceChildren(
-      h(
-        'header',
-        {},
-        h('h2', {}, `Batch #${formatNumber(offset)}`),
-        iconButton('close', 'Close (Esc)', () => this.#screen.go({ batch: undefined })),
-      ),
+      this.#header(`Batch #${formatNumber(offset)}`),
       h(
         'p',
         { className: 'when' },
@@ -62,21 +76,27 @@ export class BatchPanel implements Part {
   #actions(offset: number): HTMLElement {
     const before = button('Before', 'Go to the state before this batch', () => this.#screen.go({ at: offset - 1 }));
     const after = button('After', 'Go to the state after this batch', () => this.#screen.go({ at: offset }));
-    const undo = button('Undo', 'Gives its rows their former values, with a new batch', () =>
-      this.#loads.run(async () => this.#undo(offset)),
-    );
+    const undo = h('button', { type: 'button', title: 'Gives its rows their former values, with a new batch' }, 'Undo');
+    undo.onclick = ({ detail: clicks }) => {
+      // By the second click of a double click, the panel can already show the undoing batch, with its own button.
+      if (clicks > 1) return;
+      undo.disabled = true;
+      this.#undo(offset).catch((error: unknown) => {
+        undo.disabled = false;
+        this.#screen.fail(error);
+      });
+    };
     return h('p', { className: 'actions' }, before, after, ...(this.#screen.schema.canUndo ? [undo] : []));
   }
 
   /** The first changes or events, and a button that adds the next ones. */
   #list(first: BatchAnswer, count: number, label: string, itemsOf: (part: BatchAnswer) => Node[]): readonly Node[] {
     const list = h('ol', { className: 'changes' }, ...itemsOf(first));
-    const more = button(label, '', () =>
-      this.#loads.run(async () => {
-        list.append(...itemsOf(await ask('batch', { at: first.offset, from: list.childElementCount })));
-        more.hidden = list.childElementCount >= count;
-      }),
-    );
+    const addMore = async (): Promise<void> => {
+      list.append(...itemsOf(await ask('batch', { at: first.offset, from: list.childElementCount })));
+      more.hidden = list.childElementCount >= count;
+    };
+    const more = button(label, '', () => this.#additions.run(addMore));
     return list.childElementCount < count ? [list, more] : [list];
   }
 

@@ -1,6 +1,6 @@
 import { Newest, type RequestValues } from '../client.js';
 import { button, formatNumber, h } from '../dom.js';
-import { draw, isInUse, keyed } from '../draw.js';
+import { draw, fill, isInUse, keyed } from '../draw.js';
 import type { Part, Screen } from '../screen.js';
 
 const LIMIT = 100;
@@ -67,8 +67,7 @@ export class NewestFirst<Item extends { readonly offset: number }> implements Pa
   /** Starts again if the filter or the moment has changed. */
   update(): void {
     const { place, historyId } = this.#screen;
-    for (const [name, control] of Object.entries(this.#listing.filters))
-      if (document.activeElement !== control) control.value = place[name as Filter];
+    for (const [name, control] of Object.entries(this.#listing.filters)) fill(control, place[name as Filter]);
     for (const line of this.#list.querySelectorAll('li'))
       line.ariaCurrent = String(line.dataset['key'] === String(place.batch));
     const listed = JSON.stringify([place.table, place.actor, place.event, place.at, historyId]);

@@ -1,9 +1,9 @@
-import { ask, Newest } from '../client.js';
+import { ask, messageOf, Newest } from '../client.js';
 import { countOf, h } from '../dom.js';
 import { draw } from '../draw.js';
 import { RowGrid } from './row-grid.js';
 import { showAll } from './text-dialog.js';
-import type { Part, Screen } from '../screen.js';
+import { listIdOf, type Part, type Screen } from '../screen.js';
 import { valueNode } from '../values.js';
 
 /** Shows the result of one of the program's queries at the selected offset. */
@@ -11,7 +11,7 @@ export class QueryView implements Part {
   readonly element: HTMLElement;
   readonly #screen: Screen;
   readonly #name: string;
-  readonly #grid = new RowGrid({ keyFields: [] });
+  readonly #grid = new RowGrid({ keyFields: [], reload: () => this.update() });
   readonly #value = h('div', { className: 'result' });
   readonly #status = h('span', { className: 'dim' });
   readonly #loads: Newest;
@@ -19,7 +19,7 @@ export class QueryView implements Part {
   constructor(screen: Screen, name: string) {
     this.#screen = screen;
     this.#name = name;
-    this.#loads = new Newest((error) => screen.fail(error));
+    this.#loads = new Newest((error) => this.#showError(error));
     this.element = h(
       'section',
       { className: 'view', ariaLabel: name },
@@ -37,15 +37,23 @@ export class QueryView implements Part {
     this.#loads.refresh(() => this.#load());
   }
 
+  close(): void {
+    this.#loads.cancel();
+  }
+
+  #showError(error: unknown): void {
+    this.#grid.element.hidden = true;
+    draw(this.#value, h('p', { className: 'empty' }, messageOf(error)));
+    draw(this.#status);
+  }
+
   async #load(): Promise<void> {
+    const listId = listIdOf(this.#screen);
     const { offset, rows, value, length } = await ask('query', { name: this.#name, at: this.#screen.at });
     this.#grid.element.hidden = rows === undefined;
-    if (rows !== undefined)
-      this.#grid.show(
-        rows.map((fields) => ({ key: '', fields })),
-        { empty: 'The query finds nothing at this moment.' },
-      );
     draw(this.#value, ...(value === undefined ? [] : [valueNode(value)]));
+    const shown = rows?.map((fields) => ({ key: '', fields }));
+    if (shown && !this.#grid.show(shown, { listId, empty: 'The query finds nothing at this moment.' })) return;
     const result = rows && { list: rows.map((fields) => ({ fields, length: fields.length })), length };
     const first = rows !== undefined && rows.length < length ? `The first ${rows.length} of ` : '';
     const all = showAll(this.#screen, [result ?? value!], { name: this.#name, at: offset });

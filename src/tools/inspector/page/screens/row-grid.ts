@@ -1,6 +1,6 @@
 import type { Fields, RowLink, Shown, ShownRow } from '../../answers.js';
-import { button, countOf, dim, h } from '../dom.js';
-import { draw, keyed } from '../draw.js';
+import { button, countOf, dim, h, link } from '../dom.js';
+import { draw, hasSelectedText, keyed } from '../draw.js';
 import { fieldNode, textNodes } from '../values.js';
 
 /** The maximum number of columns in the grid. Further fields appear only when a row is opened. */
@@ -10,19 +10,23 @@ interface RowGridOptions {
   readonly keyFields: readonly string[];
   /** The columns that are shown even without rows. Default: the fields of the key. */
   readonly columns?: readonly string[];
+  /** Loads and shows the rows again. */
+  readonly reload: () => void;
   readonly sort?: (field: string) => void;
   readonly open?: (key: string) => void;
   readonly follow?: (to: RowLink) => void;
 }
 
 interface GridState {
+  /** From `listIdOf`. Without it, the rows always replace those that are shown. */
+  readonly listId?: string;
   readonly order?: { readonly field: string; readonly reverse: boolean } | undefined;
   /** The key of the row that is open beside the table. */
   readonly open?: string | undefined;
   readonly empty: string;
 }
 
-/** Rows in columns. */
+/** Rows in columns. If new batches would move a selected row, the grid keeps its rows, and offers the new ones. */
 export class RowGrid {
   readonly element = h('div', { className: 'grid' });
   readonly #options: RowGridOptions;
@@ -30,6 +34,8 @@ export class RowGrid {
   #columns: readonly string[];
   /** By column: whether all values so far, except null, are numbers. Such a column is aligned right. */
   readonly #isNumeric = new Map<string, boolean>();
+  #rows: readonly ShownRow[] = [];
+  #listId: string | undefined;
 
   constructor(options: RowGridOptions) {
     this.#options = options;
@@ -37,7 +43,31 @@ export class RowGrid {
     this.element.onkeydown = (event) => moveFocus(event);
   }
 
-  show(rows: readonly ShownRow[], { order, open, empty }: GridState): void {
+  /** @returns false if the grid has kept its former rows */
+  show(rows: readonly ShownRow[], state: GridState): boolean {
+    const isSameList = state.listId !== undefined && state.listId === this.#listId;
+    const isHeld = isSameList && this.#wouldMoveSelection(rows, state.open);
+    if (!isHeld) this.#rows = rows;
+    this.#listId = state.listId;
+    draw(this.element, ...this.#table(this.#rows, state), ...(isHeld ? [this.#offer()] : []));
+    return !isHeld;
+  }
+
+  /** A row is selected if it is open, or has selected text. */
+  #wouldMoveSelection(rows: readonly ShownRow[], open: string | undefined): boolean {
+    const elements = this.element.querySelectorAll('tbody tr');
+    return this.#rows.some((row, i) => (row.key === open || hasSelectedText(elements[i]!)) && !isSameRow(row, rows[i]));
+  }
+
+  #offer(): HTMLElement {
+    const show = link('Show the current rows', '', () => {
+      this.#listId = undefined;
+      this.#options.reload();
+    });
+    return h('p', { className: 'held' }, 'These rows are out of date. They stay while one is selected. ', show);
+  }
+
+  #table(rows: readonly ShownRow[], { order, open, empty }: GridState): readonly Node[] {
     for (const { fields } of rows) {
       this.#columns = withColumns(this.#columns, fields);
       for (const [name, value] of fields)
@@ -51,7 +81,7 @@ export class RowGrid {
       headings[columns.indexOf(order!.field)]?.append(dim(' except lists, objects, very long texts'));
     if (rest > 0) headings.push(h('th', { scope: 'col' }, dim(`and ${countOf(rest, 'more column')}`)));
     const table = h('table', {}, h('thead', {}, h('tr', {}, ...headings)), body);
-    draw(this.element, table, ...(rows.length === 0 ? [h('p', { className: 'empty' }, empty)] : []));
+    return rows.length === 0 ? [table, h('p', { className: 'empty' }, empty)] : [table];
   }
 
   #heading(name: string, order: GridState['order']): HTMLElement {
@@ -93,6 +123,11 @@ export class RowGrid {
     };
     return row;
   }
+}
+
+/** The rows of a result have no key, so their values identify them. */
+function isSameRow(a: ShownRow, b: ShownRow | undefined): boolean {
+  return a.key === '' ? JSON.stringify(a.fields) === JSON.stringify(b?.fields) : a.key === b?.key;
 }
 
 function isTooLargeToSort(value: Shown): boolean {

@@ -1,5 +1,5 @@
 import type { RowAnswer, RowEvent, RowLink } from '../../answers.js';
-import { ask, Newest } from '../client.js';
+import { ask, messageOf, Newest } from '../client.js';
 import { dim, formatNumber, h, iconButton, link } from '../dom.js';
 import { draw, isInUse, keyed } from '../draw.js';
 import { openRow, rowAt, type Part, type Screen } from '../screen.js';
@@ -16,7 +16,7 @@ export class RowPanel implements Part {
 
   constructor(screen: Screen) {
     this.#screen = screen;
-    this.#loads = new Newest((error) => screen.fail(error));
+    this.#loads = new Newest((error) => this.#showError(error));
   }
 
   update(): void {
@@ -25,6 +25,10 @@ export class RowPanel implements Part {
 
   follow(): void {
     this.#loads.refresh(() => this.#load(true));
+  }
+
+  close(): void {
+    this.#loads.cancel();
   }
 
   async #load(isRefresh = false): Promise<void> {
@@ -40,6 +44,17 @@ export class RowPanel implements Part {
     this.#screen.mark(answer.history.map((event) => event.offset));
   }
 
+  #showError(error: unknown): void {
+    if (!this.element.isConnected) return;
+    draw(this.element, this.#header('Row'), h('p', { className: 'empty' }, messageOf(error)));
+    this.#screen.mark([]);
+  }
+
+  #header(...title: readonly (Node | string)[]): HTMLElement {
+    const close = iconButton('close', 'Close (Esc)', () => this.#screen.go({ row: '' }));
+    return h('header', {}, h('h2', {}, ...title), close);
+  }
+
   #isBeingRead(): boolean {
     const list = this.element.querySelector('.history');
     return list !== null && (this.element.scrollTop > 0 || list.matches(':hover') || isInUse(list));
@@ -49,8 +64,6 @@ export class RowPanel implements Part {
     const { history, isCut } = this.#listed;
     const current = newest.find((event) => event.offset <= offset)?.offset;
     const hasNewer = (newest[0]?.offset ?? 0) > (history[0]?.offset ?? 0);
-    const title = h('h2', {}, dim(...textNodes(`${row.table} `)), ...keyNodes(keyParts));
-    const close = iconButton('close', 'Close (Esc)', () => this.#screen.go({ row: '' }));
     const follow = (to: RowLink): void => openRow(this.#screen, to);
     const values = fields?.flatMap(([name, value], i) => [
       h('dt', {}, ...textNodes(name)),
@@ -63,7 +76,7 @@ export class RowPanel implements Part {
     ]);
     draw(
       this.element,
-      h('header', {}, title, close),
+      this.#header(dim(...textNodes(`${row.table} `)), ...keyNodes(keyParts)),
       values === undefined
         ? h('p', { className: 'empty' }, 'The row does not exist at this moment.')
         : h('dl', {}, ...values),

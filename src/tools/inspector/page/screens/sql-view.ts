@@ -1,8 +1,8 @@
 import type { SqlAnswer } from '../../answers.js';
-import { ask, Newest } from '../client.js';
+import { ask, messageOf, Newest } from '../client.js';
 import { button, countOf, h } from '../dom.js';
 import { draw } from '../draw.js';
-import type { Part, Screen } from '../screen.js';
+import { listIdOf, type Part, type Screen } from '../screen.js';
 import { textNodes } from '../values.js';
 import { ChartPanel } from './chart-panel.js';
 import { RowGrid } from './row-grid.js';
@@ -32,7 +32,7 @@ export class SqlView implements Part {
 
   constructor(screen: Screen) {
     this.#screen = screen;
-    this.#loads = new Newest((error) => screen.fail(error));
+    this.#loads = new Newest((error) => this.#showProblem(messageOf(error)));
     this.#chart = new ChartPanel(screen, () => {
       const text = this.#statement;
       return text.trim() === '' || isTooLong(text) ? undefined : { text };
@@ -72,12 +72,13 @@ export class SqlView implements Part {
     const text = this.#statement;
     if (text.trim() === '')
       return this.#show(note('Write a SELECT, and press Ctrl+Enter. Its result follows the slider.'), '');
-    if (isTooLong(text))
-      return this.#showAnswer({ problem: 'The statement is too long for this page: use "memoir sql".' });
-    this.#showAnswer(await ask('sql', { text, at: this.#screen.at }));
+    if (isTooLong(text)) return this.#showProblem('The statement is too long for this page: use "memoir sql".');
+    const listId = listIdOf(this.#screen);
+    this.#showAnswer(await ask('sql', { text, at: this.#screen.at }), listId);
   }
 
   close(): void {
+    this.#loads.cancel();
     this.#chart.close();
   }
 
@@ -92,20 +93,21 @@ export class SqlView implements Part {
     this.#screen.go({ sql });
   }
 
-  #showAnswer(answer: SqlAnswer): void {
-    if ('problem' in answer) {
-      const lines = answer.problem.split('\n').flatMap((line) => [...textNodes(line), '\n']);
-      draw(this.#refusal, ...lines);
-      return this.#show(this.#refusal, '');
-    }
+  #showProblem(problem: string): void {
+    const lines = problem.split('\n').flatMap((line) => [...textNodes(line), '\n']);
+    draw(this.#refusal, ...lines);
+    this.#show(this.#refusal, '');
+  }
+
+  #showAnswer(answer: SqlAnswer, listId: string): void {
+    if ('problem' in answer) return this.#showProblem(answer.problem);
     const { columns, rows, hasMore } = answer;
     const id = JSON.stringify(columns);
-    if (this.#grid?.columns !== id) this.#grid = { columns: id, grid: new RowGrid({ keyFields: [], columns }) };
+    if (this.#grid?.columns !== id)
+      this.#grid = { columns: id, grid: new RowGrid({ keyFields: [], columns, reload: () => this.update() }) };
     const { grid } = this.#grid;
-    grid.show(
-      rows.map((fields) => ({ key: '', fields })),
-      { empty: 'The statement finds nothing at this moment.' },
-    );
+    const shown = rows.map((fields) => ({ key: '', fields }));
+    if (!grid.show(shown, { listId, empty: 'The statement finds nothing at this moment.' })) return;
     const count = countOf(rows.length, 'row');
     this.#show(grid.element, hasMore ? `The first ${count}. Use OFFSET, or "memoir sql", for the rest.` : count);
   }

@@ -1,10 +1,11 @@
 import type { RowsAnswer, ShownRow, TableInfo } from '../../answers.js';
-import { ask, Newest } from '../client.js';
+import { ask, messageOf, Newest } from '../client.js';
 import { countOf, formatNumber, h, link } from '../dom.js';
-import { draw } from '../draw.js';
+import { draw, fill } from '../draw.js';
+import type { Place } from '../place.js';
 import { ChartPanel } from './chart-panel.js';
 import { RowGrid } from './row-grid.js';
-import { openRow, rowAt, ZONE, type Part, type Screen } from '../screen.js';
+import { listIdOf, openRow, rowAt, ZONE, type Part, type Screen } from '../screen.js';
 import { textNodes } from '../values.js';
 
 const LIMIT = 100;
@@ -39,11 +40,14 @@ export class TableView implements Part {
   readonly #grid: RowGrid;
   readonly #chart: ChartPanel;
   readonly #loads: Newest;
-  readonly #search = new Newest((error) => this.#screen.fail(error));
-  /** Where each page up to the present one begins. */
-  #starts: readonly string[] = [''];
-  /** Identifies the listing that the pages belong to; with another filter or order, the first page is shown. */
+  readonly #search: Newest = new Newest((error) => {
+    this.#screen.fail(error);
+    // A retry would move the page through time when the user no longer expects it.
+    this.#search.cancel();
+  });
+  /** Identifies the page that is shown or being loaded. */
   #listed = '';
+  /** The cursor of the next page; empty if there is none, or if it is not known yet. */
   #following = '';
 
   constructor(screen: Screen, table: string | undefined) {
@@ -56,6 +60,7 @@ export class TableView implements Part {
     const info = screen.schema.tables.find(({ name }) => name === table);
     this.#grid = new RowGrid({
       keyFields: info?.key ?? [],
+      reload: () => this.update(),
       ...(table !== undefined && { sort: (field) => this.#sortBy(field) }),
       open: (key) => (table === undefined ? screen.go({ name: key, event: '' }) : openRow(screen, { table, key })),
       follow: (to) => openRow(screen, to),
@@ -67,8 +72,10 @@ export class TableView implements Part {
     this.#first.hidden = this.#chart.toggle.hidden = table === undefined;
     if (table === undefined) this.#filter.placeholder = this.#filter.title = 'A part of the name';
     this.#order.onchange = () => screen.go({ index: this.#order.value, sort: '', reverse: false });
-    this.#previous.onclick = () => this.#turn(this.#starts.slice(0, -1));
-    this.#next.onclick = () => this.#turn([...this.#starts, this.#following]);
+    this.#previous.onclick = () => this.#turn(cursorsOf(screen.place).slice(0, -1));
+    this.#next.onclick = () => {
+      if (this.#following !== '') this.#turn([...cursorsOf(screen.place), this.#following]);
+    };
     const bar = h('div', { className: 'bar' }, this.#filter, this.#first, this.#chart.toggle, this.#order);
     const pages = h('footer', {}, this.#status, this.#previous, this.#next);
     this.element = h(
@@ -83,12 +90,13 @@ export class TableView implements Part {
   }
 
   update(): void {
-    const { where, index, sort, reverse } = this.#screen.place;
-    if (document.activeElement !== this.#filter) this.#filter.value = where;
+    const { where, index, sort, reverse, pages } = this.#screen.place;
+    fill(this.#filter, where);
     this.#order.value = index;
     this.#first.disabled = where === '';
-    const listed = JSON.stringify([where, index, sort, reverse]);
-    if (listed !== this.#listed) this.#starts = [''];
+    this.#previous.disabled = pages === '';
+    const listed = JSON.stringify([where, index, sort, reverse, pages]);
+    if (listed !== this.#listed) this.#following = '';
     this.#listed = listed;
     this.#chart.update();
     this.#loads.run((isStale) => this.#load(isStale));
@@ -120,17 +128,18 @@ export class TableView implements Part {
     this.#filter.select();
   }
 
-  #turn(starts: readonly string[]): void {
-    this.#starts = starts;
+  #turn(cursors: readonly string[]): void {
     this.#grid.element.scrollTop = 0;
-    this.#loads.run((isStale) => this.#load(isStale));
+    this.#screen.go({ pages: cursors.join() });
   }
 
   /** Loads a page, in as many answers as the search needs. */
   async #load(isStale: () => boolean, patienceMs = PATIENCE_MS): Promise<void> {
     const { place, at, since } = this.#screen;
     const { where, index, sort, reverse } = place;
-    const start = this.#starts.at(-1)!;
+    const listed = this.#listed;
+    const listId = listIdOf(this.#screen);
+    const start = cursorsOf(place).at(-1) ?? '';
     const begun = performance.now();
     let rows: readonly ShownRow[] = [];
     let searched = 0;
@@ -158,42 +167,57 @@ export class TableView implements Part {
       rows = sort === '' ? [...rows, ...answer.rows] : merge(rows, answer.rows, reverse);
       after = answer.next;
       const isDone = after === undefined || (sort === '' && rows.length >= LIMIT);
-      if (isDone || performance.now() - begun > patienceMs) this.#show(rows, answer.size, searched, isDone);
+      if (!isDone && performance.now() - begun <= patienceMs) continue;
+      const isShown = this.#show(rows, listId, answer.size, isDone ? undefined : searched);
       if (!isDone) continue;
+      if (!isShown || listed !== this.#listed) return;
       this.#following = sort === '' ? (after ?? '') : rows.length < LIMIT ? '' : rows.at(-1)!.position!;
       this.#next.disabled = this.#following === '';
       return;
     }
   }
 
-  #show(rows: readonly ShownRow[], size: number, searched: number, isDone: boolean): void {
+  /**
+   * @param searched how many rows have been searched so far; undefined at the end
+   * @returns false if the grid has kept its former rows
+   */
+  #show(rows: readonly ShownRow[], listId: string, size: number, searched: number | undefined): boolean {
     const { place, schema } = this.#screen;
     const indexed = schema.tables
       .find(({ name }) => name === this.#table)
       ?.indexes.find(({ name }) => name === place.index);
     const sorted = place.sort || indexed?.order[0];
     const open = rowAt(place);
-    const noRows = size === 0 ? 'The table is empty at this moment.' : 'No row fulfils the filter.';
-    this.#grid.show(rows, {
+    const isShown = this.#grid.show(rows, {
+      // The partial result of a search must not stay in place of the whole one.
+      ...(searched === undefined && { listId }),
       order: sorted === undefined ? undefined : { field: sorted, reverse: place.reverse },
       open: open?.table === this.#table ? open?.key : undefined,
-      empty: !isDone ? 'Searching …' : this.#table === undefined ? 'No streams at this moment.' : noRows,
+      empty: searched === undefined ? this.#whyEmpty(size) : 'Searching …',
     });
-    draw(this.#status, this.#describe(rows.length, size, isDone ? undefined : searched));
-    this.#previous.disabled = this.#starts.length === 1;
+    if (isShown) draw(this.#status, this.#describe(rows.length, size, searched));
+    return isShown;
   }
 
-  /** @param searched how many rows have been searched so far; undefined at the end */
+  #whyEmpty(size: number): string {
+    const { where, pages } = this.#screen.place;
+    if (size > 0 && pages !== '') return 'This page is empty at this moment. Go to the previous one.';
+    if (this.#table === undefined) return 'No streams at this moment.';
+    if (size === 0) return 'The table is empty at this moment.';
+    return where === '' ? 'The index has no rows at this moment.' : 'No row fulfils the filter.';
+  }
+
   #describe(found: number, size: number, searched: number | undefined): string {
     const { where } = this.#screen.place;
-    const before = (this.#starts.length - 1) * LIMIT;
-    const range = `${formatNumber(before + 1)} to ${formatNumber(before + found)}`;
+    const page = cursorsOf(this.#screen.place).length + 1;
+    const range = `1 to ${found}`;
     const all = countOf(size, this.#table === undefined ? 'stream' : 'row');
     if (searched !== undefined) return `${formatNumber(searched)} of ${all} searched`;
+    // A later page begins at a key. The number of rows before that key depends on the moment, and is unknown.
+    if (page > 1) return `Page ${formatNumber(page)}: ${found} of ${all}`;
     if (this.#table === undefined) return found === 0 ? '' : range;
     if (where === '') return found === 0 ? '' : `${range} of ${all}`;
-    const isAll = before === 0 && found < LIMIT;
-    return isAll ? `${formatNumber(found)} of ${all}` : `${range} of those found in ${all}`;
+    return found < LIMIT ? `${formatNumber(found)} of ${all}` : `${range} of those found in ${all}`;
   }
 
   /** Sorts by a field, using an index if there is one. Repeated calls cycle: ascending, descending, unsorted. */
@@ -233,9 +257,13 @@ export class TableView implements Part {
   }
 
   #fail(error: unknown): void {
-    this.#grid.show([], { empty: error instanceof Error ? error.message : String(error) });
+    this.#grid.show([], { empty: messageOf(error) });
     this.#status.textContent = '';
   }
+}
+
+function cursorsOf({ pages }: Place): readonly string[] {
+  return pages === '' ? [] : pages.split(',');
 }
 
 /** Names the projection of a derived table, with links to its source tables, and to its events in the log. */

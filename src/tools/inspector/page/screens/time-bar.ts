@@ -1,5 +1,5 @@
 import type { MomentInfo } from '../../answers.js';
-import { ask } from '../client.js';
+import { ask, messageOf } from '../client.js';
 import { button, dim, formatNumber, h, iconButton, link, setIcon } from '../dom.js';
 import { draw } from '../draw.js';
 import { ZONE, type Part, type Screen } from '../screen.js';
@@ -76,6 +76,12 @@ export class TimeBar implements Part {
       this.#screen.go({ batch: batch.offset, row: '' }),
     );
     draw(this.#line, timeNode(batch.at), open, ...metaNodes(batch.meta), ...summaryNodes(batch, true));
+  }
+
+  /** Shows why the batch of this moment is unknown. */
+  showError(error: unknown): void {
+    this.#showPosition(this.#screen.offset, this.#screen.bounds.head);
+    draw(this.#line, dim(messageOf(error)));
   }
 
   #showPosition(offset: number, head: number): void {
