@@ -1,8 +1,9 @@
 import type { IncomingMessage } from 'node:http';
 
 import express from 'express';
+import fastify from 'fastify';
 import { inspector, type InspectorHandler } from 'memoir/inspector';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 
 import { openPages } from '../../../support/network/chromium-pages.js';
 import { listen } from '../../../support/network/listen.js';
@@ -11,6 +12,16 @@ import { createInspectedStore } from '../../../support/stores/inspected-store.js
 /** Each mounts the inspector at /admin/store, as the manual says, and returns the server's address. */
 const HOSTS: Readonly<Record<string, (handler: InspectorHandler) => Promise<string>>> = {
   Express: (handler) => listen(express().use(express.json()).use('/admin/store', handler)),
+  Fastify(handler) {
+    const app = fastify({ forceCloseConnections: true });
+    onTestFinished(() => app.close());
+    for (const path of ['/admin/store', '/admin/store/*'])
+      app.all(path, (request, reply) => {
+        reply.hijack();
+        handler(request.raw, reply.raw);
+      });
+    return app.listen({ host: '127.0.0.1', port: 0 });
+  },
 };
 
 const isAdmin = ({ headers }: IncomingMessage): boolean => headers.cookie === 'user=ada';
