@@ -8,6 +8,9 @@ const GENERATED = /^[0-9a-f]{32}$/;
 /** The first digits of the lineage of a copy. They are among those that a crash keeps. */
 const COPY_DIGITS = 'c0b1ed00';
 
+/** The first digits of the lineage of a log that has restored one of its own snapshots. */
+const REWIND_DIGITS = 'ba5ed000';
+
 /** The earlier lineages of a log whose database has failed over, was moved or was copied. */
 export interface Ancestry {
   /** Changes when a restore replaces the content of the log, even under the same lineage. */
@@ -29,6 +32,16 @@ export function derivedCopy(lineage: string, offset: number): string {
 /** True for a log that a copy, a restore or a repair has made. */
 export function isCopiedLog(lineage: string): boolean {
   return lineage.startsWith(COPY_DIGITS);
+}
+
+/** The lineage of a log that has restored one of its own snapshots. @param random 32 random hexadecimal digits */
+export function lineageOfRewind(random: string): string {
+  return REWIND_DIGITS + random.slice(REWIND_DIGITS.length);
+}
+
+/** True for a log that began with earlier data, and not empty. */
+export function isRestoredLog(lineage: string): boolean {
+  return isCopiedLog(lineage) || lineage.startsWith(REWIND_DIGITS);
 }
 
 /**

@@ -156,6 +156,10 @@ export interface StoreSetup {
   readonly codec: string;
   /** See `ErasedLineages.has`. */
   readonly isInErasedLineage: (batch: Position) => boolean;
+  /** False if the store's data are only in memory. Another copy's store may lack it. */
+  readonly isStored?: boolean;
+  /** Resolves when a node has the lineage of its cluster. Another copy's store may lack it. */
+  readonly whenJoined?: () => Promise<void>;
   /** Throws if a mirror needs the option `environment`, and the store lacks it. */
   readonly checkEnvironment: () => void;
   /** Its projections, or with `storedDefinitions` those of the log's writer. Another copy's store may lack it. */

@@ -11,7 +11,7 @@ import { LoadedState, type SlicedLoadOptions } from '../features/snapshots/snaps
 import { sliceMsOf } from '../features/snapshots/snapshot.js';
 import { VerifiedSnapshotFile, type VerifiedSnapshot } from '../features/snapshots/verified-snapshot.js';
 import type { AnyBatch } from '../log/batch.js';
-import { isCopiedLog, isSameLog, lineageOfCopy } from '../log/lineage.js';
+import { isCopiedLog, isSameLog, lineageOfCopy, lineageOfRewind } from '../log/lineage.js';
 import type { HistoryStamp } from '../log/history/history-stamp.js';
 import type { Position } from '../log/position.js';
 import { platform } from '../platform/platform.js';
@@ -120,7 +120,7 @@ export class SnapshotRestore {
     const continues = this.#snapshot.lineage === log.lineage && this.#snapshot.offset >= log.head;
     if (given !== undefined || continues) return given ?? log.lineage;
     const isCopy = isCopiedLog(log.lineage) || !isSameLog(this.#snapshot.lineage, log.lineage);
-    return isCopy ? lineageOfCopy(platform.lineage()) : platform.lineage();
+    return isCopy ? lineageOfCopy(platform.lineage()) : lineageOfRewind(platform.lineage());
   }
 
   /**

@@ -12,9 +12,10 @@ import { mirrorSettings } from './settings.js';
  * options takes it back once the mirror has lagged for `timeoutMs`. A displaced process with another log takes it back
  * only if its own store has new batches.
  * A new process reports `Conflict` and writes nothing if its store is an older copy while the original's mirror runs,
- * if it has none of the mirror's tables, or if its `environment` is not that of the log or of the tables. To hand the
- * tables over all the same, stop the other process and delete the mirror's row in `memoir_mirrors`. Delete it also
- * after taking a replica or a state machine back to an older state of the same lineage, which looks like lag.
+ * if its stored log is neither the mirrored one nor restored, if it has none of the mirror's tables, or if its
+ * `environment` is not that of the log or of the tables. To hand the tables over all the same, stop the other process
+ * and delete the mirror's row in `memoir_mirrors`. Delete it also after taking a replica or a state machine back to an
+ * older state of the same lineage, which looks like lag.
  *
  * In SQLite, a mirror that memoir 0.4 has made writes no sort keys before Dates outside the years 0 to 9999, until you
  * delete its row in `memoir_mirrors`.

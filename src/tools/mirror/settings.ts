@@ -21,6 +21,8 @@ import type { MirrorOptions } from './mirror-types.js';
 export type Source = ReadableStore<Tables, EventSchemas> & { sync?(): Promise<void> };
 
 export interface MirrorSettings extends Pick<StoreSetup, 'onError' | 'whenErased' | 'findFloor' | 'environment'> {
+  readonly isStored: boolean;
+  readonly whenJoined: StoreSetup['whenJoined'];
   readonly environmentMismatch: () => string | undefined;
   /** A digest of the versions of the mirrored tables, which determine how the store reads their rows. */
   readonly versions: () => string;
@@ -77,7 +79,7 @@ export function mirrorSettings(store: unknown, options: AnyOptions): MirrorSetti
   const layout = layoutOf(tables, events, prefix);
   const mark = `memoir_mirror_${digestOfText(name)}`;
   const database = databaseOf(options, timeoutMs);
-  const { whenErased, findFloor, environment, environmentMismatch } = setup;
+  const { whenErased, findFloor, environment, environmentMismatch, isStored = false, whenJoined } = setup;
   const trace: MirrorSettings['trace'] = (target, field) =>
     setup.trace(target.isEvent ? 'events' : 'tables', target.source, field);
   const versions = (): string => {
@@ -88,6 +90,8 @@ export function mirrorSettings(store: unknown, options: AnyOptions): MirrorSetti
     setup.tablesOutdatedBy(batch).some((table) => layout.tables.has(table));
   const ofStore = {
     store: source,
+    isStored,
+    whenJoined,
     versions,
     isOutdatedBy,
     whenErased,

@@ -43,6 +43,8 @@ export interface State extends Position {
   readonly sortsDates?: boolean;
   /** The environment of the store that wrote the mirror. */
   readonly environment?: string | undefined;
+  /** The lineage of the last stored log that wrote the mirror, apart from copies. */
+  readonly original?: string | undefined;
   /** The end of the writer's lease, in ms since 1970. Undefined if version 0.4 has written the state. */
   readonly heldUntil?: number | undefined;
 }

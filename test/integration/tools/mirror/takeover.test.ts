@@ -1,6 +1,9 @@
-import { describe, expect, it } from 'vitest';
+import { join } from 'node:path';
 
-import { createStore, readSnapshot } from '../../../../src/entries/index.js';
+import { describe, expect, it, onTestFinished } from 'vitest';
+
+import { createStore, openReplica, openStore, readSnapshot } from '../../../../src/entries/index.js';
+import { fileLog } from '../../../../src/entries/log-file.js';
 import { suiteFolder } from '../../../support/folders/temporary-folders.js';
 import { ALL, bank } from '../../../support/mirror/bank.js';
 import { expectEqual, pay, storeWith } from '../../../support/mirror/bank-stores.js';
@@ -110,5 +113,76 @@ describe('a mirror', () => {
     await own.once(staging, ALL);
     await expect(site.once(staging, ALL)).rejects.toThrow('its tables belong to the environment "production"');
     await expectEqual(site, store);
+  });
+});
+
+describe('the mirror of a stored log', () => {
+  const OPTIONS = { ...bank, environment: 'test' };
+  const openEmpty = () => openStore({ ...OPTIONS, log: fileLog({ dir: join(dir, crypto.randomUUID()) }) });
+
+  async function mirrored() {
+    const site = newSite();
+    const store = await openEmpty();
+    onTestFinished(() => store.close());
+    await store.transact(pay('ada'));
+    const backup = await store.snapshot().toBytes();
+    await store.transact(pay('bob'));
+    await site.once(store, { ...ALL, timeoutMs: 1 });
+    return { site, store, backup };
+  }
+
+  it('stays as it is if the program starts on an empty volume, however far that log grows', async () => {
+    const { site, store } = await mirrored();
+    await using empty = await openEmpty();
+    const copy = site.start(empty, ALL);
+    for (const id of ['cy', 'dan', 'eve', 'fay']) {
+      await expect(copy.sync()).rejects.toThrow('may be their only copy');
+      await empty.transact(pay(id));
+    }
+    await copy.close();
+    await expect(site.once(createStore(OPTIONS), ALL)).rejects.toThrow('may be their only copy');
+    await expectEqual(site, store);
+
+    await site.sql('delete from memoir_mirrors');
+    await site.once(empty, ALL);
+    await expectEqual(site, empty);
+  });
+
+  it('follows a backup that is restored on the empty volume, and then its original again', async () => {
+    const { site, store, backup } = await mirrored();
+    await using restored = await openEmpty();
+    await restored.restore(backup);
+    await site.once(restored, ALL);
+    expect(await site.sql('select id from users')).toEqual(['ada']);
+    await site.once(store, ALL);
+    await expectEqual(site, store);
+  });
+
+  it('follows a restore of an older snapshot that happened while it was stopped', async () => {
+    const { site, store, backup } = await mirrored();
+    await store.restore(backup);
+    await site.once(store, ALL);
+    expect(await site.sql('select id from users')).toEqual(['ada']);
+  });
+
+  it('follows a new log if it has no batch yet', async () => {
+    const site = newSite();
+    await using first = await openEmpty();
+    await site.once(first, ALL);
+    await using second = await openEmpty();
+    await second.transact(pay('ada'));
+    await site.once(second, ALL);
+    await expectEqual(site, second);
+  });
+
+  it('waits for a replica that has no batch yet', async () => {
+    const { site, store } = await mirrored();
+    using replica = openReplica(OPTIONS);
+    const synced = site.start(replica.store, ALL).sync();
+    await expectEqual(site, store);
+    await replica.restore(await store.snapshot().toBytes());
+    await synced;
+    expect(await site.sql('select id from users')).toEqual(['ada', 'bob']);
+    expect(site.errors).toEqual([]);
   });
 });
