@@ -1,9 +1,10 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
 import { systemTableOfRow } from '../../../codecs/schema/table-roles.js';
-import type { AnyBatch, AnyChange } from '../../../log/batch.js';
+import type { AnyBatch, AnyChange, AnyEvent } from '../../../log/batch.js';
 import { ERASED_TEXT } from '../../../log/erasure/erased-ids.js';
 import { withoutRecording } from '../../../log/batches/command-record.js';
 import { storedRecordOf } from '../../recorded-commands/stored-record.js';
+import { commandOfTimer, type TimerRow } from '../../timers/timer-row.js';
 import type { ErasureParts } from '../erasure-parts.js';
 import { givenMeta } from '../redacting/data-redactor.js';
 import type { History } from '../storage/history.js';
@@ -16,7 +17,7 @@ import { isLongEnough, textsIn } from '../texts/old-texts.js';
 import { textFinder, type FindTexts } from '../texts/text-search.js';
 import type { Site } from './found-places.js';
 import type { PlaceEraser } from './place-eraser.js';
-import { fieldsOf, IN_IDS, IN_META, IN_RESULTS, IN_STREAMS, inCommand, nameOf, type Place } from './place-names.js';
+import { fieldsOf, IN_IDS, IN_META, IN_RESULTS, IN_STREAMS, IN_UNDEFINED, inCommand, inEvent, nameOf, type Place } from './place-names.js';
 
 /** The most occurrences that are remembered of each text. */
 const SITES_MAX = 1000;
@@ -69,15 +70,14 @@ export class CascadedTexts {
     }
   }
 
-  /** Searches a redacted batch. Skips events and inputs with a declaration, which covers what is personal. */
+  /** Searches a redacted batch. */
   searchBatch({ offset, id, meta, events, changes }: AnyBatch): void {
     if (this.#texts.size === 0) return;
     this.#search(id, IN_IDS, { offset });
-    for (const { stream } of events) this.#search(stream, IN_STREAMS, { offset });
+    for (const event of events) this.#searchEvent(event, { offset });
     const record = storedRecordOf(meta);
     this.#search(givenMeta(withoutRecording(meta)), IN_META, { offset });
-    if (record !== undefined && record.inputRules === undefined)
-      this.#search(record.input, inCommand(record.name), { offset });
+    if (record !== undefined) this.#search(record.input, inCommand(record.name), { offset });
     for (const { table, key, before, after } of changes) {
       this.searchRow(table, key, before, offset);
       this.searchRow(table, key, after, offset, offset);
@@ -87,9 +87,13 @@ export class CascadedTexts {
   /** @param since the offset of the batch that wrote the row; 0 if unknown */
   searchRow(table: string, key: unknown, row: Row | undefined, offset: number, since = 0): void {
     const { engine, settings } = this.#parts;
-    if (row === undefined || this.#texts.size === 0 || settings.derivedTables.has(table)) return;
+    if (row === undefined || this.#texts.size === 0) return;
+    const copies = systemTableOfRow(table, row)?.copies;
+    // A timer, a delivery or a stream as state counts with the batch that has written its event.
+    if (copies === 'events') return this.#searchEvent(row as TimerRow, { offset: (row as TimerRow).offset });
+    if (settings.derivedTables.has(table)) return;
     const site = { offset, row: rowId(table, key) };
-    if (systemTableOfRow(table, row)?.copies === 'outcomes')
+    if (copies === 'outcomes')
       return void this.#search([row['value'], row['refusal']], IN_RESULTS, site);
     for (const field of fieldsOf(engine.tables.get(table)?.definition.shape))
       for (const text of this.#search(row[field], [table, field], site))
@@ -102,6 +106,17 @@ export class CascadedTexts {
         places.found.add(place, site, 'keep');
         if (place === IN_RESULTS && !places.isNamed(place)) places.found.add(place, site, 'eraseIn');
       }
+    }
+  }
+
+  #searchEvent({ type, data, stream }: Pick<AnyEvent, 'type' | 'data'> & { readonly stream?: unknown }, site: Site): void {
+    this.#search(stream, IN_STREAMS, site);
+    const command = commandOfTimer({ type });
+    if (command !== undefined) return void this.#search(data['input'], inCommand(command), site);
+    const shape = this.#parts.settings.events.get(type)?.shape;
+    for (const [field, value] of Object.entries(data)) {
+      const texts = [...textsIn(value)].filter((text) => shape === undefined || !fixedTextsOf(shape).literals.has(text));
+      this.#search(texts, fieldsOf(shape).includes(field) ? [inEvent(type), field] : IN_UNDEFINED, site);
     }
   }
 
