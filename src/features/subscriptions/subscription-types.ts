@@ -64,9 +64,9 @@ interface SubscriptionFields<Time = Date> {
    * batches, reloads all tables. The target must defer foreign key checks to the end of each message.
    *
    * - A copy without `tables` selects the events too, and so can fail with `EventsLost`. Always name its tables.
-   * - Changed helpers go unnoticed. memoir reloads a copy when the source text of `where` or of a `migrate` step
-   *   changes, but not when a function or variable that it uses does. Call `removeConsumer`, or delete your saved
-   *   position.
+   * - With `where`, each start reads the tables once, and reloads those in which it now selects other rows.
+   * - Changed helpers go unnoticed. memoir reloads a copy when the source text of a `migrate` step changes, but not
+   *   when a function or variable that it uses does. Call `removeConsumer`, or delete your saved position.
    */
   readonly initial?: boolean;
   /**

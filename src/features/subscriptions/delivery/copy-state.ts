@@ -3,7 +3,6 @@ import type { AnyBatch, AnyChange } from '../../../log/batch.js';
 import { removesRowsOf, type Erases } from '../../../log/erasure/erasure-batch.js';
 import type { BatchFilter } from '../../../log/streams/change-filter.js';
 import { rebuiltBy } from '../../../projections/building/projection-versions.js';
-import { codeOf } from '../../../projections/definition/fold-indexes.js';
 import type { Mark } from './ack-window.js';
 import {
   checkpointWriter,
@@ -14,6 +13,7 @@ import {
 } from '../positions/checkpoint.js';
 import { tablesOutdatedBy, tableVersions } from '../positions/copy-validity.js';
 import type { SubscriptionParts } from '../subscription-parts.js';
+import { updateDigests, type KeyDigests } from './key-digests.js';
 import { changedAfter, parentsFirst, parentsOf, withChildren } from './related-tables.js';
 import type { Selection } from '../selection.js';
 import type { SubscriptionSettings } from '../subscription-settings.js';
@@ -24,6 +24,8 @@ export class CopyState {
   /** The tables that must be loaded before the next batch, parents first. */
   outdated: readonly string[] = [];
   readonly ignored: readonly string[];
+  /** The keys that the copy has. Undefined unless `where` selects its rows. */
+  readonly keys: KeyDigests | undefined;
   readonly #parts: SubscriptionParts;
   readonly #settings: SubscriptionSettings;
   readonly #selection: Selection;
@@ -54,6 +56,8 @@ export class CopyState {
     this.#loads = new Map(
       [...start.loads].filter(([name]) => settings.initial && (hasAllTables || tables.includes(name))),
     );
+    const hasWhere = settings.initial && settings.stream.where !== undefined;
+    this.keys = hasWhere ? new Map([...this.#loads].map(([table, load]) => [table, load[2] ?? 0])) : undefined;
     this.#compareTables();
   }
 
@@ -61,7 +65,10 @@ export class CopyState {
     // A replica learns its lineage with its first batch.
     const { lineage } = this.#parts.log;
     if (this.#writer?.lineage !== lineage) {
-      const lists = { loads: this.#loads, versions: this.#versions, ignored: this.ignored };
+      const loads = new Map(this.#loads);
+      for (const [table, [definition, offset]] of this.keys === undefined ? [] : this.#loads)
+        loads.set(table, [definition, offset, this.keys!.get(table) ?? 0]);
+      const lists = { loads, versions: this.#versions, ignored: this.ignored };
       this.#writer = { lineage, write: checkpointWriter({ lineage, ...lists }) };
     }
     return { offset: this.offset, position: this.#writer.write(this.offset, this.#newest, this.#at) };
@@ -83,10 +90,19 @@ export class CopyState {
     else this.#selection.warnOfLateAck();
   }
 
+  /** Marks tables, and those that refer to them, for reloading. */
+  markOutdated(tables: readonly string[]): void {
+    const { references } = this.#parts.settings;
+    const subscribed = this.#selection.tables;
+    const outdated = withChildren(references, [...this.outdated, ...tables], subscribed);
+    const inOrder = [...new Set([...subscribed, ...outdated])].filter((table) => outdated.has(table));
+    this.outdated = parentsFirst(references, inOrder);
+  }
+
   /** Marks all tables for reloading. Also skips to the head of the log, unless the subscriber needs every batch. */
   discardRows(): void {
     if (!this.#settings.needsBatches) this.#moveTo(this.#parts.log.head, this.#parts.log.lastAt);
-    this.#markOutdated([...this.#loads.keys()]);
+    this.markOutdated([...this.#loads.keys()]);
   }
 
   /**
@@ -100,7 +116,7 @@ export class CopyState {
     const tables = tablesOutdatedBy(this.#parts, batch);
     if (tables.length === 0) return;
     if (this.#settings.initial) {
-      this.#markOutdated(tables.filter((table) => this.#lacks(table, batch.offset)));
+      this.markOutdated(tables.filter((table) => this.#lacks(table, batch.offset)));
     } else if (this.#settings.stream.erasures === undefined) {
       for (const table of tables)
         if (this.#versions.has(table) && removesRows(batch, table)) this.#selection.warnOfErasure(table);
@@ -111,9 +127,15 @@ export class CopyState {
   pass(batch: AnyBatch, captured?: readonly AnyChange[]): AnyBatch | undefined {
     const isLoaded = batch.offset <= this.#newest;
     const selected = captured === undefined ? this.#select(batch, isLoaded) : this.#selectCaptured(batch, captured);
+    if (selected !== undefined) this.countKeys(selected.changes);
     if (isLoaded) this.offset = batch.offset;
     else this.#moveTo(batch.offset, batch.at);
     return selected;
+  }
+
+  /** Call with the changes of every message. */
+  countKeys(changes: readonly AnyChange[]): void {
+    if (this.keys !== undefined && updateDigests(this.keys, changes)) this.#writer = undefined;
   }
 
   /** What a batch changes in the copy. */
@@ -126,7 +148,10 @@ export class CopyState {
   /** Call before emitting a reset. Returns true if the copy may already contain rows of the outdated tables. */
   beginLoad(): boolean {
     const hasRows = this.outdated.some((table) => this.#loads.has(table));
-    for (const table of this.outdated) this.#loads.set(table, UNFINISHED);
+    for (const table of this.outdated) {
+      this.#loads.set(table, UNFINISHED);
+      this.keys?.delete(table);
+    }
     this.#writer = undefined;
     return hasRows;
   }
@@ -140,7 +165,7 @@ export class CopyState {
     const parents = this.outdated.flatMap((table) => parentsOf(settings.references, table));
     const kept = parents.filter((table) => this.#loads.has(table) && !this.outdated.includes(table));
     const lagging = changedAfter(log, this.offset, kept);
-    this.#markOutdated(lagging);
+    this.markOutdated(lagging);
     return lagging.length > 0;
   }
 
@@ -165,7 +190,7 @@ export class CopyState {
   /** A digest per selected table. When a digest changes, the table must be reloaded. */
   definitions(): ReadonlyMap<string, string> {
     const versions = tableVersions(this.#parts);
-    const rest = `${this.#lateAcks} ${codeOf(this.#settings.stream.where)}`;
+    const rest = `${this.#lateAcks} ${typeof this.#settings.stream.where}`;
     return new Map(this.#selection.tables.map((table) => [table, digestOf(versions.get(table)!.definition + rest)]));
   }
 
@@ -200,15 +225,7 @@ export class CopyState {
     if (!initial) return;
     const definitions = this.definitions();
     const all = [...tables, ...this.#loads.keys()];
-    this.#markOutdated(all.filter((table) => this.#loads.get(table)?.[0] !== definitions.get(table)));
-  }
-
-  #markOutdated(tables: readonly string[]): void {
-    const { references } = this.#parts.settings;
-    const subscribed = this.#selection.tables;
-    const outdated = withChildren(references, [...this.outdated, ...tables], subscribed);
-    const inOrder = [...new Set([...subscribed, ...outdated])].filter((table) => outdated.has(table));
-    this.outdated = parentsFirst(references, inOrder);
+    this.markOutdated(all.filter((table) => this.#loads.get(table)?.[0] !== definitions.get(table)));
   }
 
   /** True if the copy has a table, and has loaded it before a batch. */

@@ -22,6 +22,7 @@ import { CopyState } from './copy-state.js';
 import type { History } from '../positions/copy-validity.js';
 import { batchAt, type Emitter } from './emitter.js';
 import { ErasureCapture } from '../erasures/erasure-capture.js';
+import { updateDigests, type KeyDigests } from './key-digests.js';
 import { findContinuation, keepsOffsets } from '../positions/failover.js';
 import { childrenFirst } from './related-tables.js';
 import type { SubscriptionParts } from '../subscription-parts.js';
@@ -77,6 +78,7 @@ export class Delivery {
   #loads = 0;
   #progressAt = -Infinity;
   #isCaughtUp = false;
+  #areKeysChecked = false;
 
   constructor(parts: DeliveryParts, { checkpoint, stamp, loss, isSaved, isInvalid = false }: Start) {
     this.#parts = parts;
@@ -103,6 +105,7 @@ export class Delivery {
         const obstacle = emitter.obstacle();
         if (obstacle !== undefined) yield obstacle;
         else if (this.#loss !== undefined || this.#stamp.wasRestored) yield* this.#recover();
+        else if (!this.#areKeysChecked) yield* this.#checkKeys();
         else if (copy.outdated.length > 0) yield* this.#load();
         else if (!this.#isSaved) yield* this.#saveStart();
         else if (copy.offset < parts.log.head) {
@@ -156,8 +159,7 @@ export class Delivery {
   }
 
   /** Returns the next batch, or undefined if it is still loading or was deleted. */
-  #read(): AnyBatch | undefined {
-    const from = this.#copy.offset + 1;
+  #read(from = this.#copy.offset + 1): AnyBatch | undefined {
     try {
       if (this.#cursor?.next !== from) {
         this.#closeCursor();
@@ -224,9 +226,54 @@ export class Delivery {
     this.#origin = { lineage, generation: this.#parts.parts.logKind.ancestry?.generation };
   }
 
+  /** Schedules a reload of the tables in which `where` selects other rows than it did for the copy. */
+  *#checkKeys(): Steps<void> {
+    const { settings, emitter } = this.#parts;
+    const copy = this.#copy;
+    this.#areKeysChecked = true;
+    const tables = [...(copy.keys?.keys() ?? [])].filter((table) => !copy.outdated.includes(table));
+    if (tables.length === 0) return;
+    const load = this.#openLoad(tables);
+    if (load instanceof MemoirError) return copy.markOutdated(tables);
+    const selected: KeyDigests = new Map();
+    try {
+      for (const rows of load.chunks(settings.selection)) {
+        updateDigests(selected, rows);
+        yield* emitter.whenReady(1);
+        if (load.isInterrupted) return copy.markOutdated(tables);
+      }
+    } finally {
+      load.close();
+    }
+    // The rows are from the newest state, so find the keys that the copy would have there.
+    const copied = new Map(copy.keys);
+    for (let offset = copy.offset + 1; offset <= load.offset;) {
+      const batch = this.#read(offset);
+      if (this.#loss !== undefined) return;
+      if (batch === undefined) yield emitter.nextChange();
+      else {
+        updateDigests(copied, copy.changesOf(batch));
+        offset++;
+      }
+      yield* emitter.whenReady(1);
+      if (this.#stamp.wasRestored) return;
+    }
+    copy.markOutdated(tables.filter((table) => (copied.get(table) ?? 0) !== (selected.get(table) ?? 0)));
+  }
+
+  /** Returns the error if a table is that of a stale projection. */
+  #openLoad(tables: readonly string[]): TableLoad | MemoirError {
+    try {
+      return new TableLoad(this.#parts.parts, tables, this.#parts.settings.label);
+    } catch (error) {
+      if (error instanceof MemoirError && error.code === 'ProjectionStale') return error;
+      throw error;
+    }
+  }
+
   /** Emits `reset`, the rows and `loaded`. After an early return the tables stay outdated, so `run` retries. */
   *#load(): Steps<void> {
-    const { parts, settings, term, emitter, reports, moveTo } = this.#parts;
+    const { parts, term, emitter, reports, moveTo } = this.#parts;
     const copy = this.#copy;
     if (!(yield* this.#whenAcknowledged())) return;
     const hasRows = copy.beginLoad();
@@ -240,13 +287,8 @@ export class Delivery {
     const definitions = copy.definitions();
     const tables = [...copy.outdated];
     const present = tables.filter((table) => definitions.has(table));
-    let load: TableLoad;
-    try {
-      load = new TableLoad(parts, present, settings.label);
-    } catch (error) {
-      if (!(error instanceof MemoirError && error.code === 'ProjectionStale')) throw error;
-      return yield* this.#waitForProjection(error);
-    }
+    const load = this.#openLoad(present);
+    if (load instanceof MemoirError) return yield* this.#waitForProjection(load);
     const marker = batchAt(load.offset, load.at);
     try {
       const reset = {
@@ -276,6 +318,7 @@ export class Delivery {
     while (!load.isInterrupted) {
       const { done, value: rows } = chunks.next() as IteratorResult<AnyBatch['changes'], undefined>;
       if (done === true) return true;
+      this.#copy.countKeys(rows);
       const changes = changesForCaller(rows, parts.settings);
       if (rows.length > 0) emitter.emit(batchAt(load.offset, load.at, changes), this.#copy.mark, { load: load.id });
       yield* emitter.whenReady(Math.min(CHUNKS_MAX, settings.maxUnacked));

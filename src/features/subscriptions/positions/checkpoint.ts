@@ -15,8 +15,8 @@ export interface Checkpoint extends Position {
   readonly ignored: readonly string[] | undefined;
 }
 
-/** A table's `TableVersion.definition`, and the offset at which its rows were loaded. */
-export type Load = readonly [definition: string, offset: number];
+/** A table's `TableVersion.definition`, the offset at which its rows were loaded, and with `where` its `KeyDigests`. */
+export type Load = readonly [definition: string, offset: number, keys?: number];
 
 /** Marks a table whose load is pending or incomplete. It matches no definition, which forces a reload. */
 export const UNFINISHED: Load = ['', 0];

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 
 import { projection } from '../../../../../src/entries/index.js';
@@ -208,4 +208,60 @@ it('treats all tables as outdated if the consumer position was copied from anoth
     ...['a', 'b'].map((table) => ({ reason: 'CopyOutdated', holder: 'follower', table })),
     { reason: 'CopyOutdated', holder: 'broker', offset: 2 },
   ]);
+});
+
+describe('a copy with `where`', () => {
+  type Change = { readonly after: { readonly text?: string } };
+  const from = (first: string) => ({ ...COPY, where: ({ after }: Change) => (after.text ?? '') >= first });
+
+  /** The copy has the row `m`, and lacks `c`. */
+  async function filteredFolder() {
+    const folder = releaseFolder();
+    const fill = put('a', { id: 'c', text: 'c' }, { id: 'm', text: 'm' });
+    await folder.run(v1, fill, gets(from('k'), 'reset a,b', 'rows m', 'loaded a,b'));
+    return folder;
+  }
+
+  it('reloads the table in which a changed constant selects other rows, before any later batch', async () => {
+    const folder = await filteredFolder();
+    await folder.run(v1, put('a', { id: 'c', text: 'd' }), gets(from('b'), 'reset a', 'rows c,m', 'loaded a'));
+    await folder.run(v1, gets(from('b')));
+    await folder.run(v1, gets(from('n'), 'reset a', 'loaded a'));
+  });
+
+  it('reloads if as many rows match as before, but other ones', async () => {
+    const folder = await filteredFolder();
+    const where = ({ after }: Change) => after.text === 'c';
+    await folder.run(v1, gets({ ...COPY, where }, 'reset a', 'rows c', 'loaded a'));
+  });
+
+  it('continues if the same rows match, whatever the source text is', async () => {
+    const folder = await filteredFolder();
+    await folder.run(v1, gets({ ...COPY, where: (change: Change) => change.after.text === 'm' }));
+  });
+
+  it('continues after rows have entered and left it, also while it was stopped', async () => {
+    const folder = await filteredFolder();
+    const swap = put('a', { id: 'c', text: 'x' }, { id: 'm', text: 'a' });
+    await folder.run(v1, swap, put('a', { id: 'z', text: 'z' }), gets(from('k'), '2: insert c,delete m', '3: insert z'));
+    await folder.run(v1, put('a', { id: 'z', text: 'y' }), gets(from('k'), '4: update z'));
+  });
+
+  it('continues after an erasure that it has received', async () => {
+    const folder = await filteredFolder();
+    await folder.run(v1, async (store) => {
+      const one = subscribe(store, from('k'));
+      await put('a', { id: 'z', text: 'z' })(store);
+      await one.gets('2: insert z');
+      await store.erase({ table: 'a', key: 'm' });
+      await one.gets('3: delete m');
+    });
+    await folder.run(v1, gets(from('k')));
+  });
+
+  it('reloads when `where` is removed, and when it is added', async () => {
+    const folder = await filteredFolder();
+    await folder.run(v1, gets(COPY, 'reset a,b', 'rows c,m', 'loaded a,b'));
+    await folder.run(v1, gets(from('x'), 'reset a,b', 'loaded a,b'));
+  });
 });
