@@ -17,6 +17,7 @@ import type { DurationHistogram } from '../platform/collections/duration-histogr
 import type { HasWrittenBatches } from '../features/undo/actor-stacks.js';
 import type { CommandNames, CommandStacks } from '../features/undo/command-stacks.js';
 import type { HasForkLink } from '../features/merge/fork-link.js';
+import type { ErasableMirror } from '../features/erasure/storage/mirrors.js';
 import type { OldData } from '../features/past-states/old-data.js';
 import type { DeciderState, StreamFold } from '../features/events/past-stream.js';
 import type { ViewFacade } from '../engine/views/view.js';
@@ -160,6 +161,8 @@ export interface StoreSetup {
   readonly isStored?: boolean;
   /** Resolves when a node has the lineage of its cluster. Another copy's store may lack it. */
   readonly whenJoined?: () => Promise<void>;
+  /** Lets the store's erasures reach a mirror. Another copy's store may lack it. */
+  readonly addMirror?: (mirror: ErasableMirror) => void;
   /** Throws if a mirror needs the option `environment`, and the store lacks it. */
   readonly checkEnvironment: () => void;
   /** Its projections, or with `storedDefinitions` those of the log's writer. Another copy's store may lack it. */

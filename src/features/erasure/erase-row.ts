@@ -13,6 +13,7 @@ import type { ErasureLog } from './storage/erasure-log.js';
 import { refusalError } from './places/found-places.js';
 import { runningFollowers } from './refolding/followers.js';
 import { forEachInSlices, History } from './storage/history.js';
+import { keepingMirrors, type ErasableMirror } from './storage/mirrors.js';
 import { checkErasure, type ErasureRequest } from './targets/plan-erasure.js';
 import { PreparedErasure, type ErasureAttempt } from './prepared-erasure.js';
 import { ProjectionCorrections } from './refolding/projection-corrections.js';
@@ -34,12 +35,13 @@ const NOT_REACHED = [
   'free space of the disk, which keeps removed data until it is written again',
 ];
 
-/** Implements `erase`. */
+/** Implements `erase`. @param mirrors those of the original, if the store is a copy that will replace it */
 export async function eraseRow(
   parts: ErasureParts,
   erasureLog: ErasureLog,
   target: unknown,
   options: unknown,
+  mirrors?: readonly ErasableMirror[],
 ): Promise<ErasureReceipt> {
   const request = checkErasure(parts, target, options);
   return erasureLog.runExclusive(async () => {
@@ -50,7 +52,7 @@ export async function eraseRow(
       parts.streams.checkOpen();
       const history = new History(parts, erasureLog);
       const projections = new ProjectionCorrections(parts, history, failed);
-      const attempt = { parts, request, history, projections };
+      const attempt = { parts, request, history, projections, mirrors: mirrors ?? keepingMirrors(parts) };
       try {
         const receipt = await (request.isDryRun
           ? dryRun(attempt, erasureLog)
@@ -114,6 +116,8 @@ async function erase(
   };
   let committed: Committed | undefined;
   try {
+    // After a crash, nothing would know the values any more, so the mirrors come before the commit.
+    await prepared.eraseFromMirrors();
     await forEachInSlices(prepared.catchUp(parts.log.head));
     committed = await (erasureLog.repeat?.(step) ?? step());
   } finally {

@@ -47,7 +47,8 @@ export interface EraseOptions<S extends Tables, N extends keyof S & string> {
   )[];
   /**
    * The places in which values may stay: because they must, as in invoices, or because other people use the same words
-   * there. Besides the places of `eraseIn`, it takes a whole `table` or `event:Type`. A place can be in both lists.
+   * there. Besides the places of `eraseIn`, it takes a whole `table` or `event:Type`, and `mirror:name` for a mirror
+   * with kept events that the erasure cannot reach. A place can be in both lists.
    */
   readonly keep?: readonly string[];
   /** Further strings that identify the person, such as a full name. They are searched for, and count for `by`. */

@@ -12,7 +12,7 @@ import type { ErasureParts } from './erasure-parts.js';
 import type { ErasurePlace } from './erasure-types.js';
 import { CascadedTexts } from './places/cascaded-texts.js';
 import { PlaceEraser } from './places/place-eraser.js';
-import { inProjection } from './places/place-names.js';
+import { inMirror, inProjection } from './places/place-names.js';
 import { TablePlaces } from './places/table-places.js';
 import { eraseCopies, eraseUnknownValues } from './redacting/erase-copies.js';
 import { Redactor } from './redacting/redactor.js';
@@ -20,6 +20,7 @@ import { UndefinedTables } from './redacting/undefined-tables.js';
 import { runningFollowers } from './refolding/followers.js';
 import { tablesOf, type ProjectionCorrections } from './refolding/projection-corrections.js';
 import { forEachInSlices, type History } from './storage/history.js';
+import type { ErasableMirror } from './storage/mirrors.js';
 import { allRules } from './targets/declared-fields.js';
 import { rowId, type ErasurePlan, type RowPatch } from './targets/erasure-plan.js';
 import {
@@ -40,6 +41,7 @@ export interface ErasureAttempt {
   readonly request: ErasureRequest;
   readonly history: History;
   readonly projections: ProjectionCorrections;
+  readonly mirrors: readonly ErasableMirror[];
 }
 
 /** An erasure that has read the history of a store, and knows what to change in it. */
@@ -94,10 +96,28 @@ export class PreparedErasure {
     await history.forEachBatch(visit, (bytes) => redactor.mayChange(bytes) || hasCascadedText(bytes));
     redactor.undefinedTables!.checkPresent(history.head);
     if (history.floor > 1) await prepared.#searchState();
+    await prepared.#withMirrors((mirror) =>
+      mirror.search((batch) => prepared.#cascaded.searchBatch(redactor.keptBatch(batch))),
+    );
     redactor.meta(request.meta, history.head + 1);
     prepared.isFound = texts.hasRow || redactor.findings.hasDeclaredValues;
     await projections.refold(history, redactor);
     return prepared;
+  }
+
+  /** Erases the values from the events that mirrors have kept, unless the erasure is going to be refused. */
+  async eraseFromMirrors(): Promise<void> {
+    const { redactor } = this;
+    if (this.#attempt.mirrors.length === 0 || this.places().open.length > 0) return;
+    await this.#withMirrors((mirror) => mirror.erase((batch) => redactor.keptBatch(batch)));
+  }
+
+  /** A mirror that fails is a place in which values may remain. It reports the cause itself. */
+  async #withMirrors(work: (mirror: ErasableMirror) => Promise<void>): Promise<void> {
+    const { mirrors, history } = this.#attempt;
+    const { found } = this.redactor.places;
+    for (const mirror of mirrors)
+      await work(mirror).catch(() => found.addDoubt(inMirror(mirror.name), { offset: history.head }));
   }
 
   /** Notes what changes in a batch and what stays. Returns it as the erasure leaves it. */

@@ -13,6 +13,7 @@
 //   incomplete-ranges.ts        the states from which erasures have removed rows of a projection
 //   index-base.ts               what a cluster adds to an offset to get its index
 //   limits.ts                   the limits of a state machine
+//   mirrors.ts                  the mirrors that keep events beyond the log
 //   missed-events.ts            the events for which an older release has stored no delivery
 //   parked-batches.ts           the batches that a projection has parked
 //   projection-dependencies.ts  what the tables of a projection were made with
@@ -29,6 +30,7 @@
 
 import { ATTEMPT_PREFIX } from './attempts.js';
 import { ENVIRONMENT_PREFIX } from './environment.js';
+import { MIRROR_PREFIX } from './mirrors.js';
 import { dependencySequences, findingSequences, rebuildsIn } from './projection-dependencies.js';
 import { isProjectionVersion, projectionsIn, projectionStatus, VERSION_PREFIX } from './projection-versions.js';
 import { RESTORE_PREFIX } from './restores.js';
@@ -36,11 +38,11 @@ import { isHashedSequence, isSetting, type BatchSequences, type SequenceEntry, t
 import { UPGRADE_FACT_PREFIX } from './upgrade-facts.js';
 import { isUpgradeProgress } from './upgrade-progress.js';
 
-/** The kinds outside the state hash that an outbox writes while the store runs. */
-const OF_OUTBOX = [RESTORE_PREFIX, ATTEMPT_PREFIX];
+/** The kinds outside the state hash that are written while the store runs. */
+const OF_RUNNING = [RESTORE_PREFIX, ATTEMPT_PREFIX, MIRROR_PREFIX];
 
 /** The kinds outside the state hash that do not describe a projection. */
-const OTHER_UNHASHED = [UPGRADE_FACT_PREFIX, ENVIRONMENT_PREFIX, ...OF_OUTBOX];
+const OTHER_UNHASHED = [UPGRADE_FACT_PREFIX, ENVIRONMENT_PREFIX, ...OF_RUNNING];
 
 /** True if a batch records the version or a dependency of a projection. */
 export function recordsProjection(sequences: BatchSequences, projection: string): boolean {
@@ -68,7 +70,7 @@ export function catalogChanges(entries: readonly SequenceEntry[]) {
   const sequences = new Map(entries);
   const projections = new Map(projectionsIn(sequences).map((name) => [name, projectionStatus(sequences, name)!]));
   const isDependency = (name: string): boolean =>
-    !isHashedSequence(name) && !OF_OUTBOX.some((prefix) => name.startsWith(prefix));
+    !isHashedSequence(name) && !OF_RUNNING.some((prefix) => name.startsWith(prefix));
   const hasOthers = entries.some(([name]) => isUpgradeProgress(name) || isSetting(name) || isDependency(name));
   const converted = rebuildsIn(sequences).flatMap(([name]) => (projections.has(name) ? [] : name));
   return { projections, converted, isOfOpening: projections.size > 0 || hasOthers };

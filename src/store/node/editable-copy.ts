@@ -1,5 +1,6 @@
 import { eraseRow } from '../../features/erasure/erase-row.js';
 import type { ErasureReceipt } from '../../features/erasure/erasure-types.js';
+import type { ErasableMirror } from '../../features/erasure/storage/mirrors.js';
 import type { LogPlan } from '../../log/byte-log.js';
 import type { FolderCopy } from '../../log/stored/node-log.js';
 import { indexBaseIn, indexBaseSequences } from '../../log/system-catalog/index-base.js';
@@ -15,7 +16,7 @@ import { historySource, type HistorySource } from './history-source.js';
 export interface EditableCopy extends AsyncDisposable {
   readonly head: number;
   readonly history: HistorySource;
-  erase(row: unknown, options: unknown): Promise<ErasureReceipt>;
+  erase(row: unknown, options: unknown, mirrors?: readonly ErasableMirror[]): Promise<ErasureReceipt>;
   /**
    * Appends the last batch, and saves a snapshot of the state after it.
    *
@@ -46,7 +47,7 @@ export function openEditableCopy(settings: FullSettings, plan: LogPlan, copy: Fo
         return parts.log.head;
       },
       history: historySource(copy, log, () => Promise.resolve()),
-      erase: (row, options) => eraseRow(parts, writer.erasureLog!, row, options),
+      erase: (row, options, mirrors) => eraseRow(parts, writer.erasureLog!, row, options, mirrors),
       async finish({ command, indexMin, sequences, dropsHistory }) {
         if (dropsHistory === true && parts.rebuilds.needsWholeLog) {
           const message = "a projection is yet to be built from the backup's history: keep that history";

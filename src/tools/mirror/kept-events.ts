@@ -10,7 +10,7 @@ interface Table {
 
 /**
  * The events that the log has dropped, and that a mirror without `expireEvents` keeps. The mirror has their only copy,
- * so a comparison changes none of their values.
+ * so only an erasure changes their values.
  */
 export class KeptEvents {
   /** The oldest batch of the log when the comparison began. */
@@ -31,14 +31,19 @@ export class KeptEvents {
     return isEvent && this.#mayExist ? `_offset >= ${this.floor}` : 'true';
   }
 
-  async areIn({ name, isEvent }: Table): Promise<boolean> {
+  async areIn({ name, isEvent }: Table, from = 0): Promise<boolean> {
     if (!isEvent || !this.#mayExist) return false;
     const { database, query } = this.#session;
-    return (await query(`select _key from ${database.table(name)} where _offset < ${this.floor} limit 1`)).length > 0;
+    const range = `_offset >= ${from} and _offset < ${this.floor}`;
+    return (await query(`select _key from ${database.table(name)} where ${range} limit 1`)).length > 0;
   }
 
-  /** What a comparison could not do for the batches that the log has dropped. */
-  async warnings(before: State | undefined, after: State): Promise<MemoirError[]> {
+  /**
+   * What a comparison could not do for the batches that the log has dropped.
+   *
+   * @param erasedBefore the offset before which the newest erasure has reached the kept events
+   */
+  async warnings(before: State | undefined, after: State, erasedBefore: number): Promise<MemoirError[]> {
     if (before === undefined || !this.#mayExist) return [];
     const { name, layout } = this.#settings;
     const warning = (problem: string): MemoirError =>
@@ -48,11 +53,10 @@ export class KeptEvents {
       found.push(warning(`lacks the events of the batches ${before.offset + 1} to ${this.floor - 1}, which are gone`));
     if (after.lastErasure === 0 || after.lastErasure === before.lastErasure) return found;
     for (const table of after.tables) {
-      if (!(await this.areIn(table))) continue;
-      const problem = `cannot erase from the events before batch ${this.floor} in ${show(table.name)}`;
-      found.push(
-        warning(`${problem}, which the log has dropped: erase there with SQL, or pass \`expireEvents: true\``),
-      );
+      if (!(await this.areIn(table, erasedBefore))) continue;
+      const problem = `has missed an erasure in the events before batch ${this.floor} in ${show(table.name)}`;
+      const advice = 'repeat the erasure in a process that runs the mirror, or pass `expireEvents: true`';
+      found.push(warning(`${problem}, which the log has dropped: ${advice}`));
     }
     return found;
   }

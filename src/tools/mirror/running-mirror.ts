@@ -1,6 +1,7 @@
 import type { Subscription } from 'rxjs';
 
 import { detached, MemoirError, messageOf, platform, show, startTimer, type Position } from '../../core/facade.js';
+import type { ErasableMirror, RedactEvent } from '../../store/facade.js';
 import type { Query } from './databases/database.js';
 import type { Mirror } from './mirror-types.js';
 import { LABEL } from './read-batches.js';
@@ -52,6 +53,7 @@ export class RunningMirror implements Mirror {
       // The store has failed, and has reported that.
       error: () => void this.close(),
     });
+    settings.addMirror?.(this.#asErasable());
     this.#start();
   }
 
@@ -69,6 +71,38 @@ export class RunningMirror implements Mirror {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  #asErasable(): ErasableMirror {
+    const { name, layout, expireEvents } = this.#settings;
+    return {
+      name,
+      keepsEvents: expireEvents || layout.events.size > 0 ? !expireEvents : undefined,
+      isClosed: () => this.#closing !== undefined,
+      search: (visit) => {
+        const unchanged: RedactEvent = (batch) => {
+          visit(batch);
+          return batch;
+        };
+        return this.#redactKeptEvents(unchanged, false);
+      },
+      erase: (redact) => {
+        this.#updater.expectErasure(redact);
+        return this.#redactKeptEvents(redact, true);
+      },
+    };
+  }
+
+  async #redactKeptEvents(redact: RedactEvent, isErasure: boolean): Promise<void> {
+    if (this.#settings.store.retainedFrom <= 1) return;
+    // This gives the tables the names and columns of the layout.
+    await this.sync();
+    try {
+      await this.#transact((query) => this.#updater.redactKeptEvents(query, redact, isErasure));
+    } catch (error) {
+      void this.#report(this.#failureOf(error, 'cannot erase from its kept events'));
+      throw error;
+    }
   }
 
   async #stop(): Promise<void> {
@@ -150,7 +184,7 @@ export class RunningMirror implements Mirror {
     for (;;) {
       const floor = store.retainedFrom;
       try {
-        return await this.#transact(wasReset);
+        return await this.#transact((query) => this.#updater.update(query, wasReset));
       } catch (error) {
         const isCompacted = error instanceof MemoirError && error.code === 'OffsetCompacted';
         if (!isCompacted || store.retainedFrom <= floor) throw error;
@@ -158,19 +192,23 @@ export class RunningMirror implements Mirror {
     }
   }
 
-  #transact(wasReset: boolean): Promise<Update | undefined> {
+  #transact<A>(work: (query: Query) => Promise<A>): Promise<A> {
     const { database, name } = this.#settings;
     return database.transaction(name, (run) => {
       const query: Query = (text, values) =>
         this.#closing === undefined ? run(text, values) : Promise.reject(this.#closedError());
-      return this.#updater.update(query, wasReset);
+      return work(query);
     });
   }
 
+  #failureOf(cause: unknown, what: string): MemoirError {
+    if (cause instanceof MemoirError) return cause;
+    const message = `the mirror ${show(this.#settings.name)} ${what}: ${messageOf(cause)}`;
+    return new MemoirError('LogRefused', message, { reason: 'MirrorFailed', cause });
+  }
+
   #fail(cause: unknown, waiters: ReadonlySet<Waiter>): void {
-    const message = `the mirror ${show(this.#settings.name)} cannot write, and will try again: ${messageOf(cause)}`;
-    const failure =
-      cause instanceof MemoirError ? cause : new MemoirError('LogRefused', message, { reason: 'MirrorFailed', cause });
+    const failure = this.#failureOf(cause, 'cannot write, and will try again');
     const isNew = failure.message !== this.failure?.message;
     this.failure = failure;
     this.#retryMs = Math.min(DELAY_MS_MAX, 2 * this.#retryMs);

@@ -23,6 +23,7 @@ export type Source = ReadableStore<Tables, EventSchemas> & { sync?(): Promise<vo
 export interface MirrorSettings extends Pick<StoreSetup, 'onError' | 'whenErased' | 'findFloor' | 'environment'> {
   readonly isStored: boolean;
   readonly whenJoined: StoreSetup['whenJoined'];
+  readonly addMirror: StoreSetup['addMirror'];
   readonly environmentMismatch: () => string | undefined;
   /** A digest of the versions of the mirrored tables, which determine how the store reads their rows. */
   readonly versions: () => string;
@@ -79,7 +80,7 @@ export function mirrorSettings(store: unknown, options: AnyOptions): MirrorSetti
   const layout = layoutOf(tables, events, prefix);
   const mark = `memoir_mirror_${digestOfText(name)}`;
   const database = databaseOf(options, timeoutMs);
-  const { whenErased, findFloor, environment, environmentMismatch, isStored = false, whenJoined } = setup;
+  const { whenErased, findFloor, environment, environmentMismatch, isStored = false, whenJoined, addMirror } = setup;
   const trace: MirrorSettings['trace'] = (target, field) =>
     setup.trace(target.isEvent ? 'events' : 'tables', target.source, field);
   const versions = (): string => {
@@ -92,6 +93,7 @@ export function mirrorSettings(store: unknown, options: AnyOptions): MirrorSetti
     store: source,
     isStored,
     whenJoined,
+    addMirror,
     versions,
     isOutdatedBy,
     whenErased,

@@ -28,6 +28,8 @@ export interface State extends Position {
   readonly lastErasure: number;
   /** In SQLite, `<lineage>/<lastErasure>` of the last state whose erased values have left the files. */
   readonly purged?: string | undefined;
+  /** An erasure after `lastErasure` has reached the kept events before this offset. */
+  readonly erasedBefore?: number | undefined;
   /** The tables have the events of the batches from this offset on. */
   readonly floor: number;
   /** A digest of the schema history's traces. It reveals releases that came and went while the mirror was stopped. */

@@ -4,12 +4,12 @@
 // - The transaction takes the mirror's lock, reads the stored state, and writes rows and the new state together. What
 //   it writes follows from the stored state, so a crash, a lost answer or a second process repeats and skips nothing.
 // - After each commit, the tables show one state of the store, and the events that its log retains. Without
-//   `expireEvents`, they also keep the older events, untouched.
+//   `expireEvents`, they also keep the older events, which only an erasure changes.
 // - Batches are applied only to the state before them. In any doubt, everything is compared.
 // - A process whose store lags does not take the mirror back.
 
 import { MemoirError, platform, show, sizeOf } from '../../core/facade.js';
-import { internalsOf, isInHistory, PAST } from '../../store/facade.js';
+import { internalsOf, isInHistory, PAST, type RedactEvent } from '../../store/facade.js';
 import { digestOfText } from '../../web/protocol/definitions.js';
 import { Comparison } from './comparison.js';
 import type { Query, Session } from './databases/database.js';
@@ -17,6 +17,7 @@ import { KeptEvents } from './kept-events.js';
 import { eventValues, keyOf, rowValues, type Values } from './layout/layout.js';
 import { Leftovers } from './leftovers.js';
 import { readBatches } from './read-batches.js';
+import { redactEvents } from './redact-events.js';
 import { deleteRows, RowWriter } from './row-writer.js';
 import type { MirrorSettings } from './settings.js';
 import { readState, writeState, type MadeTable, type State } from './stored-state.js';
@@ -43,6 +44,8 @@ export class Updater {
   #stalled: { readonly offset: number; readonly since: number } | undefined;
   /** The generation of the last takeover that was reported. */
   #reported = 0;
+  /** The erasures of this process that no comparison has followed yet, with the store's head and floor before each. */
+  #erasures: readonly { readonly head: number; readonly from: number; readonly redact: RedactEvent }[] = [];
 
   constructor(settings: MirrorSettings) {
     this.#settings = settings;
@@ -65,8 +68,7 @@ export class Updater {
       this.#takeover.checkTables(state);
       if (this.#leavesToOther(state)) return { state, warnings: this.#takeoverWarnings(state), standsBy: true };
     }
-    const types = sortsDates(state) ? database.types : (database.unsortedTypes ?? database.types);
-    const session = { database, query, types };
+    const session = this.#sessionFor(query, state);
     const update = await this.#write(session, state, wasReset);
     const after = this.#takeover.claim(await this.#expireEvents(session, update.state), state);
     if (after !== state) await writeState(session, name, after);
@@ -75,6 +77,28 @@ export class Updater {
 
   onCommitted({ state, standsBy = false }: Update): void {
     if (!standsBy) this.#own = state;
+    this.#erasures = this.#erasures.filter(({ head }) => head >= state.lastErasure);
+  }
+
+  /** Remembers an erasure, since the log may drop further events before the comparison that follows it. */
+  expectErasure(redact: RedactEvent): void {
+    const { head, retainedFrom } = this.#settings.store;
+    this.#erasures = [...this.#erasures, { head, from: retainedFrom, redact }];
+  }
+
+  /** @param isErasure false for a search @throws `Conflict` if another store or release has the mirror */
+  async redactKeptEvents(query: Query, redact: RedactEvent, isErasure: boolean): Promise<void> {
+    const { store, database, name, layout } = this.#settings;
+    const state = await readState(database, query, name);
+    this.#takeover.checkEnvironment(state);
+    if (state?.lineage !== store.lineage || state.digest !== layout.digest) {
+      const message = `the mirror ${show(name)} cannot erase from its kept events, since another process has taken over`;
+      throw new MemoirError('Conflict', message, { reason: 'MirrorFailed' });
+    }
+    const session = this.#sessionFor(query, state);
+    const to = store.retainedFrom;
+    await redactEvents(session, this.#settings, state.tables, { from: 0, to, redact });
+    if (isErasure) await writeState(session, name, { ...state, erasedBefore: to });
   }
 
   /** Removes erased values from the files after a commit. It records that afterwards, so a crash skips nothing. */
@@ -87,6 +111,11 @@ export class Updater {
       const state = await readState(database, query, name);
       if (state !== undefined) await writeState({ database, query, types: database.types }, name, { ...state, purged });
     });
+  }
+
+  #sessionFor(query: Query, state: State | undefined): Session {
+    const { database } = this.#settings;
+    return { database, query, types: sortsDates(state) ? database.types : (database.unsortedTypes ?? database.types) };
   }
 
   /** True if this process must leave the mirror to another one on the same log. The one that started last owns it. */
@@ -164,6 +193,9 @@ export class Updater {
     const leftovers = new Leftovers(session, layout, kept);
     const tables: MadeTable[] = [];
     for (const table of made) tables.push(await leftovers.prune(table));
+    const erasures = this.#erasures.filter(({ head }) => head < staged.lastErasure);
+    for (const erasure of erasures) await redactEvents(session, this.#settings, tables, { ...erasure, to: kept.floor });
+    const erasedBefore = erasures.length > 0 ? kept.floor : (before?.erasedBefore ?? 0);
 
     const generation = (before?.generation ?? 0) + 1;
     const state = {
@@ -175,9 +207,10 @@ export class Updater {
       generation,
       tables,
       purged: before?.purged,
+      erasedBefore: staged.lastErasure === before?.lastErasure ? before.erasedBefore : undefined,
       sortsDates: sortsDates(before),
     };
-    return { state, warnings: [...leftovers.warnings, ...(await kept.warnings(before, state))] };
+    return { state, warnings: [...leftovers.warnings, ...(await kept.warnings(before, state, erasedBefore))] };
   }
 }
 

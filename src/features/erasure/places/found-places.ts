@@ -1,7 +1,7 @@
 import { MemoirError } from '../../../platform/errors.js';
 import type { ErasurePlace } from '../erasure-types.js';
 import type { Link, SeenField } from './links.js';
-import { IN_STREAMS, inCommand, nameOf, type NamedPlaces, type Place } from './place-names.js';
+import { IN_STREAMS, inCommand, inMirror, nameOf, type NamedPlaces, type Place } from './place-names.js';
 
 /** The number of offsets that are listed for a place. */
 const OFFSETS_MAX = 10;
@@ -142,5 +142,8 @@ export function refusalError(table: string, places: readonly ErasurePlace[]): Me
     `personal fields there, or add these options: { ${advice.join(', ')} }. \`eraseIn\` changes only the person's ` +
     'own data, so check that each `by` says whose the data are. What `keep` names stays, so check that it is other ' +
     "people's, or meant to stay. To settle a place with free text for every person, put it into both lists";
-  return new MemoirError('ErasureRefused', message + questions.join(''), { table, places });
+  const ofMirrors = places.some(({ place }) => place.startsWith(inMirror('')))
+    ? '. A mirror keeps events that the log has dropped: erase while it runs in this process, and its `sync` succeeds'
+    : '';
+  return new MemoirError('ErasureRefused', message + questions.join('') + ofMirrors, { table, places });
 }

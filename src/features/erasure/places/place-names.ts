@@ -18,6 +18,7 @@ const GENERAL = [IN_META, IN_IDS, IN_STREAMS, IN_RESULTS, IN_UNDEFINED];
 
 export const inEvent = (type: string): string => `event:${type}`;
 export const inCommand = (name: string): string => `command:${name}`;
+export const inMirror = (name: string): string => `mirror:${name}`;
 export const inProjection = (name: string): string => `projection:${name}`;
 
 /** A place, or a field of a table or an event type. */
@@ -50,7 +51,9 @@ export function checkPlaces(parts: ErasureParts, row: RowPatch, eraseIn: unknown
   const check = (option: string, name: unknown, known: readonly string[]): string => {
     // The store does not know the commands of its servers. A misspelt one leaves the right one unnamed.
     if (typeof name === 'string' && (known.includes(name) || /^command:./.test(name))) return name;
-    const why = others.includes(name as string) ? 'can only be kept' : 'is not a place of this store';
+    const isMirror = typeof name === 'string' && /^mirror:./.test(name);
+    if (isMirror && option === 'keep') return name;
+    const why = isMirror || others.includes(name as string) ? 'can only be kept' : 'is not a place of this store';
     const forms = `table.field, event:Type.field, command:name, projection:name, ${GENERAL.join(', ')}`;
     throw new MemoirError('OptionInvalid', `${option}: ${show(name)} ${why}. Places are ${forms}`, { path: option });
   };

@@ -6,7 +6,7 @@ import type { AnyEvent, Meta } from '../../../log/batch.js';
 import { releaseTooOld, type MemoirError } from '../../../platform/errors.js';
 import type { ErasureParts } from '../erasure-parts.js';
 import type { Findings } from '../findings.js';
-import type { StoredEventType } from '../older-schemas/stored-names.js';
+import { SAME_NAMES, type StoredEventType } from '../older-schemas/stored-names.js';
 import { FOREIGN, OWN } from '../places/links.js';
 import { partsOfStream, type PlaceEraser } from '../places/place-eraser.js';
 import { fieldsOf, IN_META, IN_UNDEFINED, inEvent } from '../places/place-names.js';
@@ -86,6 +86,14 @@ export class DataRedactor {
     if (data !== event.data && stored.hasDropped !== true) this.check?.event(type, event.data, data);
     if (this.places.losesStream(stream, origin)) return { ...event, data, stream: undefined, position: undefined };
     return data === event.data ? event : { ...event, data };
+  }
+
+  /** Redacts an event of a mirror. No migration has reached it, so it need not fit its definition. */
+  keptEvent(event: AnyEvent, origin: Origin): AnyEvent {
+    const fields = fieldsOf(this.#events.get(event.type)?.shape);
+    const toPresent = (data: Row): Row =>
+      Object.fromEntries(Object.entries(data).filter(([name]) => fields.includes(name)));
+    return this.event(event, origin, { ...SAME_NAMES.event(event.type), hasDropped: true, toPresent });
   }
 
   meta(meta: Meta, site: Pick<Origin, 'offset' | 'isOwn'>): Meta {

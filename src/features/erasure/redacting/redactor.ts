@@ -168,6 +168,14 @@ export class Redactor {
     return changes.length === redacted.changes.length ? redacted : createBatch({ ...redacted, changes });
   }
 
+  /** Like `batch`, for events that only a mirror has. No projection is affected by them. */
+  keptBatch(batch: AnyBatch): AnyBatch {
+    const origin = { offset: batch.offset, at: batch.at, meta: batch.meta, isOwn: false };
+    const events = mapChanged(batch.events, (event) => this.#data.keptEvent(event, origin));
+    const meta = this.#data.timerKeys.inMeta(this.#meta(batch, origin), origin);
+    return events === batch.events && meta === batch.meta ? batch : createBatch({ ...batch, events, meta });
+  }
+
   #batchWithoutRecord(batch: AnyBatch, origin: Origin, names: StoredNames): AnyBatch {
     const { offset } = batch;
     const changes = mapChanged(batch.changes, (change) => this.#change(change, offset, names));

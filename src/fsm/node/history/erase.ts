@@ -1,5 +1,5 @@
 import { checkOptions, copyGraph, type Abort } from '../../../core/facade.js';
-import { checkErasure, watchSubscriptions, type EditableCopy, type ErasureReceipt } from '../../../store/facade.js';
+import { checkErasure, keepingMirrors, watchSubscriptions, type EditableCopy, type ErasureReceipt } from '../../../store/facade.js';
 import type { Leadership } from '../leader/leadership.js';
 import { REPORT_MS } from '../leader/member-reports.js';
 import type { NodeHost } from '../node-host.js';
@@ -35,10 +35,11 @@ export async function eraseOnMembers(host: NodeHost, rows: unknown, options: obj
   const check = checkFor(host, leadership, NOT_DONE, deadline);
   const eraseAll = async (copy: EditableCopy, isDryRun: boolean): Promise<readonly ErasureReceipt[]> => {
     const receipts: ErasureReceipt[] = [];
+    const mirrors = keepingMirrors(host.openStore().parts);
     for (const one of targets) {
-      receipts.push(await copy.erase(one.row, { ...one.options, dryRun: isDryRun }));
+      receipts.push(await copy.erase(one.row, { ...one.options, dryRun: isDryRun }, mirrors));
       check();
-      // Erase the row in the copy, since that can change what the next erasure finds.
+      // Erase the row only in the copy, since that can change what the next erasure finds.
       if (isDryRun && receipts.length < targets.length) await copy.erase(one.row, { ...one.options, dryRun: false });
     }
     return receipts;

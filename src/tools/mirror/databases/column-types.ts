@@ -1,5 +1,6 @@
 // Every stored value must be encoded in a form that the database accepts, or the mirror would be stuck for good.
 
+import type { ColumnKind } from '../layout/columns.js';
 import type { Database } from './database.js';
 
 /** The limits of PostgreSQL (manual, "Numeric Types" and "Date/Time Types"). The year -4712 is 4713 BC. */
@@ -34,6 +35,18 @@ export const SQLITE_TYPES: Database['types'] = {
 export const SQLITE_TYPES_UNSORTED: Database['types'] = {
   ...SQLITE_TYPES,
   date: { sql: 'text', encode: (value: Date) => value.toJSON() },
+};
+
+/** Converts a cell of either database back to a value. Within JSON, Dates, bigints and bytes stay strings. */
+export const DECODERS: Readonly<Record<ColumnKind, (cell: never) => unknown>> = {
+  boolean: (cell) => ['t', '1'].includes(String(cell)),
+  int: Number,
+  number: Number,
+  bigint: BigInt,
+  date: (text: string) => new Date(text),
+  string: String,
+  bytes: (cell: string | Uint8Array) => (typeof cell === 'string' ? Uint8Array.fromHex(cell.slice(2)) : new Uint8Array(cell)),
+  json: JSON.parse,
 };
 
 function int64(value: number | bigint): bigint | undefined {

@@ -84,14 +84,6 @@ describe.each(['PostgreSQL', 'SQLite'])('a mirror in %s, as the log drops batche
       expect(await site.sql('select _offset from "Paid"')).toEqual(['1', '2', '3', '5']);
       expect(site.errors).toMatchObject([{ reason: 'MirrorFailed', message: expect.stringContaining('4 to 4') }]);
     });
-
-    it('erases rows, and reports that the erasure cannot reach those events', async () => {
-      const { site, store } = await compacted();
-      await store.erase({ table: 'users', key: 'ada' });
-      await site.once(store, KEEPING);
-      expect(await site.sql('select id from users')).toEqual(['bob', 'cy']);
-      expect(site.errors).toMatchObject([{ message: expect.stringContaining('before batch 3 in "Paid"') }]);
-    });
   });
 
   it('copies events again that the log has again after it reopens', async () => {
