@@ -96,9 +96,7 @@ export class PreparedErasure {
     await history.forEachBatch(visit, (bytes) => redactor.mayChange(bytes) || hasCascadedText(bytes));
     redactor.undefinedTables!.checkPresent(history.head);
     if (history.floor > 1) await prepared.#searchState();
-    await prepared.#withMirrors((mirror) =>
-      mirror.search((batch) => prepared.#cascaded.searchBatch(redactor.keptBatch(batch))),
-    );
+    await prepared.#redactMirrors(false);
     redactor.meta(request.meta, history.head + 1);
     prepared.isFound = texts.hasRow || redactor.findings.hasDeclaredValues;
     await projections.refold(history, redactor);
@@ -107,17 +105,21 @@ export class PreparedErasure {
 
   /** Erases the values from the events that mirrors have kept, unless the erasure is going to be refused. */
   async eraseFromMirrors(): Promise<void> {
-    const { redactor } = this;
-    if (this.#attempt.mirrors.length === 0 || this.places().open.length > 0) return;
-    await this.#withMirrors((mirror) => mirror.erase((batch) => redactor.keptBatch(batch)));
+    if (this.#attempt.mirrors.length > 0 && this.places().open.length === 0) await this.#redactMirrors(true);
   }
 
   /** A mirror that fails is a place in which values may remain. It reports the cause itself. */
-  async #withMirrors(work: (mirror: ErasableMirror) => Promise<void>): Promise<void> {
+  async #redactMirrors(isErasure: boolean): Promise<void> {
     const { mirrors, history } = this.#attempt;
-    const { found } = this.redactor.places;
-    for (const mirror of mirrors)
-      await work(mirror).catch(() => found.addDoubt(inMirror(mirror.name), { offset: history.head }));
+    const { redactor } = this;
+    const search = (batch: AnyBatch): AnyBatch => {
+      this.#cascaded.searchBatch(redactor.keptBatch(batch));
+      return batch;
+    };
+    const redact = isErasure ? redactor.keptBatch.bind(redactor) : search;
+    const site = { offset: history.head };
+    for (const { name, redactEvents } of mirrors)
+      await redactEvents(redact, isErasure).catch(() => redactor.places.found.addDoubt(inMirror(name), site));
   }
 
   /** Notes what changes in a batch and what stays. Returns it as the erasure leaves it. */

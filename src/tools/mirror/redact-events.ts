@@ -12,6 +12,13 @@ import type { MadeTable } from './stored-state.js';
 
 const PAGE_ROWS = 500;
 
+/** Applies to the events from the offset `from`, and before `to`. */
+interface Redaction {
+  readonly from: number;
+  readonly to: number;
+  readonly redact: RedactEvent;
+}
+
 interface EventColumn extends Column {
   /** The event's field. Absent for the columns that the mirror adds. */
   readonly source?: string;
@@ -19,73 +26,64 @@ interface EventColumn extends Column {
   readonly isLeftover?: boolean;
 }
 
-/** Redacts the events from the offset `from`, and before `to`. */
-export async function redactEvents(
-  session: Session,
-  settings: MirrorSettings,
-  tables: readonly MadeTable[],
-  { from, to, redact }: { readonly from: number; readonly to: number; readonly redact: RedactEvent },
-): Promise<void> {
-  for (const table of tables.filter(({ isEvent }) => isEvent)) {
-    const columns = await columnsOf(session, settings, table);
-    if (columns === undefined) continue;
-    for await (const row of readRows(session, table, columns, from, to)) {
-      const batch = batchOf(table, columns, row);
-      const redacted = redact(batch);
-      if (redacted !== batch) await writeChanges(session, table, columns, row, redacted);
-    }
-  }
-}
-
-/** Undefined if the table was dropped. */
-async function columnsOf({ database, query, types }: Session, { layout, mark }: MirrorSettings, table: MadeTable) {
-  const found = await database.inspect(query, table.name, mark);
-  if (found?.hasMark !== true) return undefined;
-  const used = layout.targets.find(({ name }) => name === table.name)?.fields ?? [];
+export async function redactEvents(session: Session, settings: MirrorSettings, tables: readonly MadeTable[], redaction: Redaction): Promise<void> {
+  const { database, query, types } = session;
   const kinds = ['string', ...Object.keys(types)] as readonly ColumnKind[];
-  const leftovers = table.fields.flatMap(({ name, source }): EventColumn[] => {
-    const kind = kinds.find((one) => types[one].sql === found.columns.get(database.fold(name)));
-    const isUsed = used.some((field) => field.name === name);
-    return isUsed || source === undefined || kind === undefined ? [] : [{ name, source, kind, isLeftover: true }];
-  });
-  return [...EVENT_COLUMNS, ...used, ...leftovers] as readonly EventColumn[];
-}
-
-/** Yields rows without their null cells. */
-async function* readRows({ database, query }: Session, table: MadeTable, columns: readonly Column[], from: number, to: number): AsyncGenerator<Row> {
-  // SQLite's drivers round large integers, or refuse them.
-  const cells = columns.map(({ name, kind }, i) => `${kind === 'int' || kind === 'bigint' ? `cast(${quote(name)} as text)` : quote(name)} as c${i}`);
-  for (let last: readonly unknown[] = [from, -1], isFull = true; isFull;) {
-    const range = `(_offset, _index) > (${last.join()}) and _offset < ${to}`;
-    const order = `order by t._offset, t._index limit ${PAGE_ROWS}`;
-    const page = await query(`select ${cells.join()} from ${database.table(table.name)} t where ${range} ${order}`);
-    for (const found of page) {
-      const values = columns.map(({ name, kind }, i) => [name, kind, found[`c${i}`] ?? null] as const);
-      const row = Object.fromEntries(values.flatMap(([name, kind, cell]) => (cell === null ? [] : [[name, DECODERS[kind](cell as never)]])));
-      last = [row['_offset'], row['_index']];
-      yield row;
-    }
-    isFull = page.length === PAGE_ROWS;
-    await platform.pause();
+  for (const table of tables.filter(({ isEvent }) => isEvent)) {
+    const found = await database.inspect(query, table.name, settings.mark);
+    if (found?.hasMark !== true) continue;
+    const used = settings.layout.targets.find(({ name }) => name === table.name)?.fields ?? [];
+    const leftovers = table.fields.flatMap(({ name, source }): EventColumn[] => {
+      const kind = kinds.find((one) => types[one].sql === found.columns.get(database.fold(name)));
+      const isUsed = used.some((field) => field.name === name);
+      return isUsed || source === undefined || kind === undefined ? [] : [{ name, source, kind, isLeftover: true }];
+    });
+    await redactTable(session, table, [...EVENT_COLUMNS, ...used, ...leftovers], redaction);
   }
 }
 
-function batchOf(table: MadeTable, columns: readonly EventColumn[], row: Row): AnyBatch {
+async function redactTable(session: Session, table: MadeTable, columns: EventColumn[], redaction: Redaction) {
+  const { database, query, types } = session;
+  const name = database.table(table.name);
+  const select = `select ${columns.map(selected).join()} from ${name} where _offset < ${redaction.to}`;
+  let last = `(${redaction.from}, -1)`;
+  for (let count = PAGE_ROWS; count === PAGE_ROWS; await platform.pause()) {
+    const page = await query(`${select} and (_offset, _index) > ${last} order by _offset, _index limit ${PAGE_ROWS}`);
+    count = page.length;
+    for (const row of page.map((cells) => decodedRow(columns, cells))) {
+      last = `(${row['_offset'] as number}, ${row['_index'] as number})`;
+      const { meta, events } = redaction.redact(batchOf(table.source!, columns, row));
+      const { data, stream, position } = events[0]!;
+      const added: Row = { ...row, _meta: meta, _stream: stream, _position: position };
+      for (const column of columns.filter((one) => Object.hasOwn(row, one.name))) {
+        const value = (column.source === undefined ? added[column.name] : data[column.source]) ?? null;
+        if (equalPlain(value, row[column.name])) continue;
+        const cell = column.isLeftover === true || value === null ? null : types[column.kind].encode(value as never);
+        const update = `update ${name} set ${quote(column.name)} = ${database.parameter(0)}`;
+        await query(`${update} where (_offset, _index) = ${last}`, [cell]);
+      }
+    }
+  }
+}
+
+/** Integers are read as text, since SQLite's drivers round large ones, or refuse them. */
+function selected({ name, kind }: Column, i: number): string {
+  return `${kind === 'int' || kind === 'bigint' ? `cast(${quote(name)} as text)` : quote(name)} as c${i}`;
+}
+
+/** Leaves out the cells that are null. */
+function decodedRow(columns: readonly Column[], cells: Row): Row {
+  const entries = columns.flatMap(({ name, kind }, i) => {
+    const cell = cells[`c${i}`];
+    return cell === null ? [] : [[name, DECODERS[kind](cell as never)] as const];
+  });
+  return Object.fromEntries(entries);
+}
+
+function batchOf(type: string, columns: readonly EventColumn[], row: Row): AnyBatch {
   const fields = columns.filter(({ name, source }) => source !== undefined && Object.hasOwn(row, name));
   const data = Object.fromEntries(fields.map(({ name, source }) => [source!, row[name]]));
-  const event = { type: table.source!, data, stream: row['_stream'] as string, position: row['_position'] as number };
-  const at = Number(row['_at']);
-  return { offset: row['_offset'] as number, at, id: undefined, meta: row['_meta'] as Meta, changes: [], events: [event] };
-}
-
-async function writeChanges({ database, query, types }: Session, table: MadeTable, columns: readonly EventColumn[], row: Row, { meta, events }: AnyBatch): Promise<void> {
-  const { data, stream, position } = events[0]!;
-  const added: Row = { ...row, _meta: meta, _stream: stream, _position: position };
-  const where = `_offset = ${Number(row['_offset'])} and _index = ${Number(row['_index'])}`;
-  for (const { name, kind, source, isLeftover } of columns) {
-    const value = source === undefined ? added[name] : data[source];
-    if (!Object.hasOwn(row, name) || equalPlain(value, row[name])) continue;
-    const cell = isLeftover === true || value === undefined || value === null ? null : types[kind].encode(value as never);
-    await query(`update ${database.table(table.name)} set ${quote(name)} = ${database.parameter(0)} where ${where}`, [cell]);
-  }
+  const events = [{ type, data, stream: row['_stream'] as string, position: row['_position'] as number }];
+  const meta = row['_meta'] as Meta;
+  return { offset: row['_offset'] as number, at: Number(row['_at']), id: undefined, meta, changes: [], events };
 }

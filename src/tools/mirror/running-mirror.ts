@@ -1,7 +1,7 @@
 import type { Subscription } from 'rxjs';
 
 import { detached, MemoirError, messageOf, platform, show, startTimer, type Position } from '../../core/facade.js';
-import type { ErasableMirror, RedactEvent } from '../../store/facade.js';
+import type { RedactEvent } from '../../store/facade.js';
 import type { Query } from './databases/database.js';
 import type { Mirror } from './mirror-types.js';
 import { LABEL } from './read-batches.js';
@@ -53,7 +53,13 @@ export class RunningMirror implements Mirror {
       // The store has failed, and has reported that.
       error: () => void this.close(),
     });
-    settings.addMirror?.(this.#asErasable());
+    const { name, layout, expireEvents } = settings;
+    settings.addMirror?.({
+      name,
+      keepsEvents: expireEvents || layout.events.size > 0 ? !expireEvents : undefined,
+      isClosed: () => this.#closing !== undefined,
+      redactEvents: (redact, isErasure) => this.#redactKeptEvents(redact, isErasure),
+    });
     this.#start();
   }
 
@@ -73,27 +79,8 @@ export class RunningMirror implements Mirror {
     return this.close();
   }
 
-  #asErasable(): ErasableMirror {
-    const { name, layout, expireEvents } = this.#settings;
-    return {
-      name,
-      keepsEvents: expireEvents || layout.events.size > 0 ? !expireEvents : undefined,
-      isClosed: () => this.#closing !== undefined,
-      search: (visit) => {
-        const unchanged: RedactEvent = (batch) => {
-          visit(batch);
-          return batch;
-        };
-        return this.#redactKeptEvents(unchanged, false);
-      },
-      erase: (redact) => {
-        this.#updater.expectErasure(redact);
-        return this.#redactKeptEvents(redact, true);
-      },
-    };
-  }
-
   async #redactKeptEvents(redact: RedactEvent, isErasure: boolean): Promise<void> {
+    if (isErasure && this.#closing === undefined) this.#updater.expectErasure(redact);
     if (this.#settings.store.retainedFrom <= 1) return;
     // This gives the tables the names and columns of the layout.
     await this.sync();

@@ -8,15 +8,14 @@ import type { ErasureParts } from '../erasure-parts.js';
 /** Gets a batch with one event, and returns the same batch if nothing changes. */
 export type RedactEvent = (batch: AnyBatch) => AnyBatch;
 
-/** A mirror, as an erasure sees it. Its methods reject if it is closed, or cannot use its database. */
+/** A mirror, as an erasure sees it. */
 export interface ErasableMirror {
   readonly name: string;
   /** Undefined if it neither adds nor deletes events, but may have kept some earlier. */
   readonly keepsEvents: boolean | undefined;
   readonly isClosed: () => boolean;
-  /** Visits each kept event, as a batch. */
-  search(visit: (batch: AnyBatch) => void): Promise<void>;
-  erase(redact: RedactEvent): Promise<void>;
+  /** Rejects if the mirror is closed, or cannot use its database. @param isErasure false for a search */
+  readonly redactEvents: (redact: RedactEvent, isErasure: boolean) => Promise<void>;
 }
 
 const mirrors = new WeakMap<ErasureParts, readonly ErasableMirror[]>();
@@ -43,6 +42,6 @@ export function keepingMirrors(parts: ErasureParts): readonly ErasableMirror[] {
 }
 
 function missingMirror(name: string): ErasableMirror {
-  const fail = (): Promise<never> => Promise.reject(new Error('the mirror does not run in this process'));
-  return { name, keepsEvents: true, isClosed: () => true, search: fail, erase: fail };
+  const redactEvents = (): Promise<never> => Promise.reject(new Error('the mirror does not run in this process'));
+  return { name, keepsEvents: true, isClosed: () => true, redactEvents };
 }
