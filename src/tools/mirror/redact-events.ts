@@ -26,7 +26,12 @@ interface EventColumn extends Column {
   readonly isLeftover?: boolean;
 }
 
-export async function redactEvents(session: Session, settings: MirrorSettings, tables: readonly MadeTable[], redaction: Redaction): Promise<void> {
+export async function redactEvents(
+  session: Session,
+  settings: MirrorSettings,
+  tables: readonly MadeTable[],
+  redaction: Redaction,
+): Promise<void> {
   const { database, query, types } = session;
   const kinds = ['string', ...Object.keys(types)] as readonly ColumnKind[];
   for (const table of tables.filter(({ isEvent }) => isEvent)) {

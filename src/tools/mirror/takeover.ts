@@ -113,7 +113,8 @@ export class Takeover {
   #isUnrelated({ lineage, offset, original }: State, own: State | undefined): boolean {
     const { store, isStored } = this.#settings;
     if (offset === 0 || isRestoredLog(store.lineage)) return false;
-    if ([lineage, original, own?.lineage].some((one) => one !== undefined && isSameLog(one, store.lineage))) return false;
+    if ([lineage, original, own?.lineage].some((one) => one !== undefined && isSameLog(one, store.lineage)))
+      return false;
     // This store has written the mirror, so its lineage comes from a restore with the option `lineage`.
     if (own !== undefined && 'transact' in store) return false;
     // A store in memory has a new log at every start.

@@ -92,7 +92,7 @@ export class Updater {
     const state = await readState(database, query, name);
     this.#takeover.checkEnvironment(state);
     if (state?.lineage !== store.lineage || state.digest !== layout.digest) {
-      const message = `the mirror ${show(name)} cannot erase from its kept events, since another process has taken over`;
+      const message = `the mirror ${show(name)} cannot erase from its kept events: another process has taken over`;
       throw new MemoirError('Conflict', message, { reason: 'MirrorFailed' });
     }
     const session = this.#sessionFor(query, state);

@@ -17,7 +17,18 @@ import { isLongEnough, textsIn } from '../texts/old-texts.js';
 import { textFinder, type FindTexts } from '../texts/text-search.js';
 import type { Site } from './found-places.js';
 import type { PlaceEraser } from './place-eraser.js';
-import { fieldsOf, IN_IDS, IN_META, IN_RESULTS, IN_STREAMS, IN_UNDEFINED, inCommand, inEvent, nameOf, type Place } from './place-names.js';
+import {
+  fieldsOf,
+  IN_IDS,
+  IN_META,
+  IN_RESULTS,
+  IN_STREAMS,
+  IN_UNDEFINED,
+  inCommand,
+  inEvent,
+  nameOf,
+  type Place,
+} from './place-names.js';
 
 /** The most occurrences that are remembered of each text. */
 const SITES_MAX = 1000;
@@ -93,8 +104,7 @@ export class CascadedTexts {
     if (copies === 'events') return this.#searchEvent(row as TimerRow, { offset: (row as TimerRow).offset });
     if (settings.derivedTables.has(table)) return;
     const site = { offset, row: rowId(table, key) };
-    if (copies === 'outcomes')
-      return void this.#search([row['value'], row['refusal']], IN_RESULTS, site);
+    if (copies === 'outcomes') return void this.#search([row['value'], row['refusal']], IN_RESULTS, site);
     for (const field of fieldsOf(engine.tables.get(table)?.definition.shape))
       for (const text of this.#search(row[field], [table, field], site))
         text.isForeign ||= table === text.table || since < text.since;
@@ -109,13 +119,18 @@ export class CascadedTexts {
     }
   }
 
-  #searchEvent({ type, data, stream }: Pick<AnyEvent, 'type' | 'data'> & { readonly stream?: unknown }, site: Site): void {
+  #searchEvent(
+    { type, data, stream }: Pick<AnyEvent, 'type' | 'data'> & { readonly stream?: unknown },
+    site: Site,
+  ): void {
     this.#search(stream, IN_STREAMS, site);
     const command = commandOfTimer({ type });
     if (command !== undefined) return void this.#search(data['input'], inCommand(command), site);
     const shape = this.#parts.settings.events.get(type)?.shape;
     for (const [field, value] of Object.entries(data)) {
-      const texts = [...textsIn(value)].filter((text) => shape === undefined || !fixedTextsOf(shape).literals.has(text));
+      const texts = [...textsIn(value)].filter(
+        (text) => shape === undefined || !fixedTextsOf(shape).literals.has(text),
+      );
       this.#search(texts, fieldsOf(shape).includes(field) ? [inEvent(type), field] : IN_UNDEFINED, site);
     }
   }

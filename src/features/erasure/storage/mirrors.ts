@@ -1,5 +1,5 @@
-// The mirrors that keep events which the log has dropped. An erasure's batch does not say what it has erased, so only the
-// erasing process can change these events. The log records such mirrors, so that an erasure notices a missing one.
+// The mirrors that keep events which the log has dropped. An erasure's batch does not say what it has erased, so only
+// the erasing process can change these events. The log records such mirrors, so that an erasure notices a missing one.
 
 import type { AnyBatch } from '../../../log/batch.js';
 import { keepingMirrorsIn, recordMirror } from '../../../log/system-catalog/mirrors.js';
@@ -29,7 +29,12 @@ export function addMirror(parts: ErasureParts, mirror: ErasableMirror): void {
   parts.transactions.hooks.add('stamp', (tx) => {
     const all = mirrors.get(parts)!;
     for (const { name, keepsEvents } of all)
-      if (keepsEvents !== undefined) recordMirror(tx, name, all.some((one) => one.name === name && one.keepsEvents));
+      if (keepsEvents !== undefined)
+        recordMirror(
+          tx,
+          name,
+          all.some((one) => one.name === name && one.keepsEvents),
+        );
   });
 }
 
@@ -38,7 +43,10 @@ export function keepingMirrors(parts: ErasureParts): readonly ErasableMirror[] {
   const all = mirrors.get(parts) ?? [];
   const recorded = parts.settings.machine === undefined ? keepingMirrorsIn(parts.metadata.sequences) : [];
   const missing = recorded.filter((name) => parts.retained.retainedFrom > 1 && !all.some((one) => one.name === name));
-  return [...all.filter(({ name, keepsEvents }) => keepsEvents ?? recorded.includes(name)), ...missing.map(missingMirror)];
+  return [
+    ...all.filter(({ name, keepsEvents }) => keepsEvents ?? recorded.includes(name)),
+    ...missing.map(missingMirror),
+  ];
 }
 
 function missingMirror(name: string): ErasableMirror {

@@ -1,5 +1,11 @@
 import { checkOptions, copyGraph, type Abort } from '../../../core/facade.js';
-import { checkErasure, keepingMirrors, watchSubscriptions, type EditableCopy, type ErasureReceipt } from '../../../store/facade.js';
+import {
+  checkErasure,
+  keepingMirrors,
+  watchSubscriptions,
+  type EditableCopy,
+  type ErasureReceipt,
+} from '../../../store/facade.js';
 import type { Leadership } from '../leader/leadership.js';
 import { REPORT_MS } from '../leader/member-reports.js';
 import type { NodeHost } from '../node-host.js';

@@ -45,7 +45,8 @@ export const DECODERS: Readonly<Record<ColumnKind, (cell: never) => unknown>> = 
   bigint: BigInt,
   date: (text: string) => new Date(text),
   string: String,
-  bytes: (cell: string | Uint8Array) => (typeof cell === 'string' ? Uint8Array.fromHex(cell.slice(2)) : new Uint8Array(cell)),
+  bytes: (cell: string | Uint8Array) =>
+    typeof cell === 'string' ? Uint8Array.fromHex(cell.slice(2)) : new Uint8Array(cell),
   json: JSON.parse,
 };
 

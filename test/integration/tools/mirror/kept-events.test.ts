@@ -186,7 +186,7 @@ it("a cluster's erasure reaches the kept events of the leader's mirror, and its 
   const copy = site.start(node.store, KEEPING as never);
   for (const id of ['ada', 'bob', 'cy']) await node.run('pay', id);
   await copy.sync();
-  await node.deleteHistory(node.store.head + 1);
+  await node.deleteHistory(node.appliedIndex);
   const PAYERS = 'select "by" from "Paid"';
   await node.erase([ADA, { table: 'users', key: 'bob' }] as never, { dryRun: true });
   expect(await site.sql(PAYERS)).toEqual(['ada@example.org', 'bob@example.org', 'cy@example.org']);

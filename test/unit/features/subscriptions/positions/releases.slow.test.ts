@@ -243,7 +243,12 @@ describe('a copy with `where`', () => {
   it('continues after rows have entered and left it, also while it was stopped', async () => {
     const folder = await filteredFolder();
     const swap = put('a', { id: 'c', text: 'x' }, { id: 'm', text: 'a' });
-    await folder.run(v1, swap, put('a', { id: 'z', text: 'z' }), gets(from('k'), '2: insert c,delete m', '3: insert z'));
+    await folder.run(
+      v1,
+      swap,
+      put('a', { id: 'z', text: 'z' }),
+      gets(from('k'), '2: insert c,delete m', '3: insert z'),
+    );
     await folder.run(v1, put('a', { id: 'z', text: 'y' }), gets(from('k'), '4: update z'));
   });
 
