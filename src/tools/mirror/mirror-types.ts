@@ -29,8 +29,8 @@ export interface MirrorOptions<S extends Tables, E extends EventSchemas = NoEven
    * does not know the limits of its writer, so only its own options are checked. Default: false.
    *
    * Without it, the mirror keeps such events, and no migration reaches them any more. An erasure reaches them if the
-   * mirror runs in the erasing process, and is refused otherwise. A mirror of a read-only store, of a replica or on
-   * another node is unknown to the erasure, and tells `onError` that it has missed one.
+   * mirror runs in the erasing process, and is refused otherwise. A mirror whose store runs no transactions, such as a
+   * replica, is unknown to the erasure, and tells `onError` that it has missed one.
    */
   readonly expireEvents?: boolean;
   /** Tells apart several mirrors in one schema or SQLite file. Default: `default`. */

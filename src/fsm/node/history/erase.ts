@@ -46,7 +46,8 @@ export async function eraseOnMembers(host: NodeHost, rows: unknown, options: obj
       receipts.push(await copy.erase(one.row, { ...one.options, dryRun: isDryRun }, mirrors));
       check();
       // Erase the row only in the copy, since that can change what the next erasure finds.
-      if (isDryRun && receipts.length < targets.length) await copy.erase(one.row, { ...one.options, dryRun: false });
+      if (isDryRun && receipts.length < targets.length)
+        await copy.erase(one.row, { ...one.options, dryRun: false }, []);
     }
     return receipts;
   };

@@ -2,6 +2,7 @@ import { join } from 'node:path';
 
 import { describe, expect, it, onTestFinished } from 'vitest';
 
+import { avro } from '../../../../src/entries/avro.js';
 import { createStore, openReplica, openStore, readSnapshot } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { suiteFolder } from '../../../support/folders/temporary-folders.js';
@@ -180,7 +181,7 @@ describe('the mirror of a stored log', () => {
     using replica = openReplica(OPTIONS);
     const synced = site.start(replica.store, ALL).sync();
     await expectEqual(site, store);
-    await replica.restore(await store.snapshot().toBytes());
+    await replica.restore(await store.snapshot().toBytes(), { codec: avro });
     await synced;
     expect(await site.sql('select id from users')).toEqual(['ada', 'bob']);
     expect(site.errors).toEqual([]);
