@@ -6,6 +6,7 @@ import * as z from 'zod';
 import { commandOn } from '../../../../src/entries/commands.js';
 import { createStore, event, openStore, readSnapshot, table } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
+import { postgresLog } from '../../../../src/entries/log-postgres.js';
 import { createDatabase } from '../../../support/databases/shared-postgres.js';
 import { suiteFolder } from '../../../support/folders/temporary-folders.js';
 import { ALL, bank } from '../../../support/mirror/bank.js';
@@ -176,6 +177,28 @@ describe('an erasure in a process without the mirror', () => {
     store.transact(pay('ada'));
     expect(await refusedPlaces(store.erase(ADA))).toEqual({});
   });
+});
+
+it('an erasure reaches the kept events while another process of a shared log writes and mirrors', async () => {
+  const site = mirrorSite({ url: databaseUrl });
+  const log = () => postgresLog({ connectionString: databaseUrl, name: 'shared', writers: 'many' });
+  await using one = await openStore({ ...bank, environment: 'test', log: log() });
+  await using two = await openStore({ ...bank, environment: 'test', log: log() });
+  const copies = [one, two].map((store) => site.start(store, KEEPING));
+  const syncAll = () => Promise.all(copies.map((copy) => copy.sync()));
+  for (const id of ['ada', 'bob', 'cy']) await one.transact(pay(id));
+  await two.sync();
+  await syncAll();
+  for (const store of [one, two]) store.compact(3);
+  expect(one.retainedFrom).toBe(3);
+  const write = async () => {
+    for (let cents = 0; cents < 10; cents++) await Promise.all([two.transact(pay('dee', cents)), copies[1]!.sync()]);
+  };
+  await Promise.all([one.erase(ADA), write()]);
+  await two.sync();
+  await syncAll();
+  expect(await site.sql(`${PAID} where _offset <= 3`)).toEqual(ERASED);
+  expect(site.errors).toEqual([]);
 });
 
 it("a cluster's erasure reaches the kept events of the leader's mirror, and its dry run does not", async () => {
