@@ -8,7 +8,7 @@ import { effectCommands } from './effect-commands.ts';
 import { tokenLogin } from './login.ts';
 import * as schema from './schema.ts';
 
-/** The outcomes of commands stay in memory, so that a retry runs only once. See "Capacity" in README.md. */
+/** The outcomes of your API's commands stay in memory, so that a retry runs only once. See "Capacity" in README.md. */
 export const outcomeOptions = {
   retention: { idMs: 6 * 60_000, sessionMs: 14 * 24 * 3_600_000 },
   // One user gets at most half of the store's bytes, so raise both.
@@ -39,6 +39,9 @@ export async function openApp(
     log,
     mode,
     environment, // if you add effects, such as emails, a staging copy of this log does not send them
+    // The sender of a webhook retries for days, so `store.run` remembers ids for longer than the API does.
+    retention: { idMs: 7 * 24 * 3_600_000 },
+    outcomeBytesMax: outcomeOptions.limits.outcomeBytesPerStore,
     // During a deploy, the old process still has the folder.
     ...(standby ? { standby } : { waitForLock: mode === 'production' ? 30_000 : 0 }),
     onError,

@@ -7,12 +7,13 @@ export function createRoutes(_app: App): ServerRoutes {
   return (_request, _response, next) => next();
 }
 
-// For example, a webhook. With the sender's `id`, a prompt retry runs the command only once.
-//   export function createRoutes({ handler }: App): ServerRoutes {
+// For example, a webhook, which runs the command `ship` from the example in schema.ts. `store.run` remembers the
+// sender's `id` for a week, so a retry does not run it again. `handler.run` would forget the id after six minutes.
+//   export function createRoutes({ store }: App): ServerRoutes {
 //     return async (request, response, next) => {
 //       if (request.method !== 'POST' || request.url !== '/hooks/paid') return next();
 //       const { id, customer } = await verifyPayment(request);
-//       await handler.run('add', { title: 'Ship the order' }, { user: { id: customer }, id });
+//       await store.run('ship', customer, { id });
 //       response.end();
 //     };
 //   }

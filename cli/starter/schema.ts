@@ -33,3 +33,11 @@ export const events = {
 //       },
 //     } }),
 //   ];
+
+// Export the commands that only your own code runs, with `store.run`. For example, for the webhook in routes.ts:
+//   import { commandOn } from 'memoir/commands';
+//   export const commands = {
+//     ship: commandOn(tables, events)(z.string(), (tx, owner, { idFor }) => {
+//       tx.tasks.insert({ id: idFor('task'), owner, title: 'Ship the order', done: false });
+//     }),
+//   };

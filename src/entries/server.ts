@@ -28,6 +28,7 @@ export type { RequestHead } from '../web/server/http/exchange.js';
 export type { ServerLimits } from '../web/server/limits.js';
 export type { Authenticate, Login } from '../web/server/login.js';
 export type { RecordingOptions } from '../features/commands/command-types.js';
-export type { CommandRetention, Forward, Propose, ServeOptions } from '../web/server/options.js';
+export type { CommandRetention } from '../features/commands/remembered-outcomes.js';
+export type { Forward, Propose, ServeOptions } from '../web/server/options.js';
 export { serve } from '../web/server/serve.js';
 export type { ServeStoresOptions, StoreRequest } from '../web/server/tenants/stores-options.js';

@@ -58,9 +58,9 @@ export class CommandCoder {
   }
 
   /** Encodes a command like a server's call, so that its outcome is stored for retries. @throws `OptionInvalid` */
-  encodeWithId(name: string, input: unknown, at: number, id: unknown): Uint8Array {
+  encodeWithId(name: string, input: unknown, at: number, id: unknown, retentionMs: number): Uint8Array {
     const command = decodeCommand(this.encode(name, input, at))!;
-    const call = callWithId(name, this.#parts.commands.get(name)!, input, id);
+    const call = callWithId(name, this.#parts.commands.get(name)!, input, id, retentionMs);
     return encodeCommand({ ...command, call: this.#calls.encode(call) });
   }
 

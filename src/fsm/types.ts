@@ -62,8 +62,9 @@ export interface EncodeOptions {
   /** The time that the handler sees, in ms since 1970. Default: the current time. */
   readonly at?: number;
   /**
-   * Makes the command run once, however often it is proposed. For 24 hours, a further entry with this id gets the first
-   * outcome, or `Conflict` if it has another command or input. Needs `sessionTables()`. Default: none.
+   * Makes the command run once, however often it is proposed. Within `retention.idMs`, a further entry with this id
+   * gets the first outcome, or `Conflict` if it has another command or input. At `outcomeBytesMax`, `encode` refuses a
+   * new id with `HistoryFull`. Needs `sessionTables()`. Default: none.
    */
   readonly id?: string | undefined;
 }

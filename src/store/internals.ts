@@ -5,6 +5,7 @@
 
 import type { Observable } from 'rxjs';
 
+import type { RememberedOutcomes } from '../features/commands/remembered-outcomes.js';
 import type { PastWork, PastWorkOptions } from '../features/past-states/read-at.js';
 import type { BatchConverter } from '../features/past-states/recomputed/recomputed-changes.js';
 import type { TimelineOptions, TimelinePoint } from '../features/past-states/timeline/timeline-types.js';
@@ -43,6 +44,7 @@ export const IS_ASYNC = Symbol.for('memoir.isAsync');
 export const IS_REWRITING = Symbol.for('memoir.isRewriting');
 export const OLD_EVENTS = Symbol.for('memoir.oldEvents');
 export const PAST = Symbol.for('memoir.past');
+export const REMEMBERED_OUTCOMES = Symbol.for('memoir.rememberedOutcomes');
 export const REQUIRE_CONFIRMATION = Symbol.for('memoir.requireConfirmation');
 export const RUN_AFTER_REBUILDS = Symbol.for('memoir.runAfterRebuilds');
 export const SETUP = Symbol.for('memoir.setup');
@@ -82,6 +84,11 @@ export interface PastReads {
   timeline(query: (view: never) => unknown, options: TimelineOptions): Observable<TimelinePoint<unknown>>;
 }
 
+/** A store has these, and so has its log in memory, which a server reaches even through a user's wrapper. */
+interface OutcomeInternals {
+  [REMEMBERED_OUTCOMES](): RememberedOutcomes;
+}
+
 /** The internals of the stores that run transactions. */
 export interface WriterInternals extends HasWrittenBatches {
   readonly [IS_ASYNC]: boolean;
@@ -118,6 +125,7 @@ export interface SharedInternals {
 }
 
 export type StoreInternals = LoggedInternals &
+  OutcomeInternals &
   SharedInternals &
   ReaderInternals &
   WriterInternals &

@@ -11,6 +11,8 @@ export class RowSize {
   /** The size of all rows before the running transaction. */
   committed = 0;
   isMeasured: boolean;
+  /** Gets each write and each undo of one, to keep a sum by another measure. */
+  onReplace: ((before: Row | undefined, after: Row | undefined) => void) | undefined = undefined;
 
   constructor({ shape, isMeasured = false }: TableDefinition) {
     this.of = rowSizer(shape);
@@ -18,6 +20,7 @@ export class RowSize {
   }
 
   replace(before: Row | undefined, after: Row | undefined): void {
+    this.onReplace?.(before, after);
     if (!this.isMeasured) return;
     if (before !== undefined) this.current -= this.of(before);
     if (after !== undefined) this.current += this.of(after);

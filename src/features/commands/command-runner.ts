@@ -16,9 +16,11 @@ import { executeCall, type CallStore, type CallWork, type Executed, type Executi
 import { warnIfImpure } from './impure-commands.js';
 import { callWithId, checkCallLimits, NODE_USER, PLAIN_ID_PREFIX, TIMEOUT_MS, unknownCommand } from './own-calls.js';
 import { Rejection, rejectionReason } from './rejection.js';
+import type { RememberedOutcomes } from './remembered-outcomes.js';
 import { infoOfCall, type Call, type IdCall, type PlainCall } from './run-once.js';
 
-type RunnerParts = EventParts & Pick<ProjectionParts, 'afterRebuilds'> & { readonly settings: CommandSettings };
+type RunnerParts = EventParts &
+  Pick<ProjectionParts, 'afterRebuilds'> & { readonly settings: CommandSettings; readonly outcomes: RememberedOutcomes };
 
 /** What has become of an attempt so far. */
 interface Progress {
@@ -105,14 +107,15 @@ export class CommandRunner {
 
   #callOf(name: string, input: unknown, id: unknown): IdCall | PlainCall {
     if (id === undefined) return { user: NODE_USER, id: `${this.#idPrefix}${this.#count++}`, isPlain: true };
-    const call = callWithId(name, this.#parts.settings.commands.get(name)!, input, id);
+    const { settings, outcomes } = this.#parts;
+    const call = callWithId(name, settings.commands.get(name)!, input, id, outcomes.retention.idMs);
     if (this.#parts.engine.tables.has(COMMAND_IDS)) return call;
     throw new MemoirError('OptionInvalid', 'a command with an id needs sessionTables() among the tables of the store');
   }
 
   #executionOf(encoded: EncodedCall, progress: Progress, host: CallHost, work: CallWork | undefined): Execution {
     const { name, call, version, input } = encoded;
-    const { settings, logKind, committer } = this.#parts;
+    const { settings, logKind, committer, outcomes } = this.#parts;
     const { commands, callRecorder, development, warn } = settings;
     const definition = commands.get(name)!;
     const inputs = this.#inputs.get(name)!;
@@ -129,6 +132,8 @@ export class CommandRunner {
       rejectedMeta: work?.rejectedMeta,
       run(tx) {
         if (progress.deadline.aborted) throw new MemoirError('Aborted', 'the call has ended');
+        // The leader of a cluster also runs the calls of servers, which have checked their users' room.
+        if ('digest' in call && call.user.id === NODE_USER.id) outcomes.checkRoom(tx.at);
         progress.hasRun = true;
         if (work !== undefined) return work.run(tx);
         const entry = entryNow();

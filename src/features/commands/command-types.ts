@@ -206,9 +206,9 @@ export type AnswerOf<C> = {
 /** Options of `store.run`. A node has the same ones. */
 export interface CommandRunOptions {
   /**
-   * Makes the call safe to repeat for 24 hours: a repetition gets the first result, `Rejection` or refused write, with
-   * `repeated: true`. After any other error, it runs the command again. Needs `sessionTables()`, and a result that is
-   * plain data. Default: none.
+   * Makes the call safe to repeat within `retention.idMs`: a repetition gets the first result, `Rejection` or refused
+   * write, with `repeated: true`. After any other error, it runs the command again. Needs `sessionTables()`, and a
+   * result that is plain data. Default: none.
    */
   readonly id?: string;
   /** How long to wait for the outcome, in ms. It starts again after a wait for a rebuild. Default: 10,000. */
@@ -234,7 +234,8 @@ export interface RunMethod<C> {
    *
    * @throws (rejects) the `Rejection` of the command, or one with the code of the error that it has thrown;
    *   `RowInvalid` for an invalid input; `LogRefused` if the command was not run; `OutcomeUnknown` if it may have been;
-   *   `ProjectionStale` if it was not run, because a rebuild has failed or has outlasted the timeout
+   *   `ProjectionStale` if it was not run, because a rebuild has failed or has outlasted the timeout;
+   *   `HistoryFull` if it was not run, because its id is new and the outcomes have reached `outcomeBytesMax`
    *
    * @example
    * ```ts

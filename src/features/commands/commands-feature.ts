@@ -1,13 +1,15 @@
 import type { TableDefinition } from '../../codecs/definitions/table.js';
 import { isObject } from '../../codecs/values/codec.js';
+import { limitOrDefault } from '../../core/store-settings.js';
 import { invalidDefinition as invalid, show } from '../../platform/errors.js';
 import { createRecorders } from '../recorded-commands/create-recorders.js';
 import { CallRecorder } from './call-recorder.js';
 import { CommandInputCoder, type InputEncoding } from './command-input.js';
 import type { AnyCommand, RecordingOptions, UncheckedCommands } from './command-types.js';
 import { refuseRecordedSecrets } from './recorded-secrets.js';
+import { retentionOf, type CommandRetention, type OutcomeSettings } from './remembered-outcomes.js';
 
-export interface CommandSettings {
+export interface CommandSettings extends OutcomeSettings {
   /** The commands of the program by name. In a state machine, `setCommands` can replace the entries of both maps. */
   readonly commands: ReadonlyMap<string, AnyCommand>;
   /** Checks, encodes and upcasts the inputs of each command. */
@@ -27,14 +29,29 @@ export interface CommandStoreOptions {
   readonly commands?: UncheckedCommands;
   /** Stores the name and input of each command of `run` in its batch, for audits and `replay`. Default: false. */
   readonly record?: boolean | RecordingOptions;
+  /**
+   * How long the store remembers which commands have run, so that a retry does not run them again. It applies to `run`
+   * and to servers. A new value does not change the outcomes that are stored already. Default: set per field.
+   */
+  readonly retention?: Partial<CommandRetention>;
+  /**
+   * The maximum size of the remembered outcomes of all commands, in estimated bytes. None is deleted early to make
+   * room. Instead, `run` refuses new ids with `HistoryFull`. Default: a quarter of the heap's limit.
+   */
+  readonly outcomeBytesMax?: number;
 }
 
 /** @throws `DefinitionInvalid` */
 export function commandSettings(options: CommandStoreOptions, others: OtherSettings): CommandSettings {
-  const { commands = {}, record = false } = options;
+  const { commands = {}, record = false, outcomeBytesMax } = options;
   if (!isObject(commands) || Array.isArray(commands))
     throw invalid('commands', `must be an object of commands by name, got ${show(commands)}`);
-  const settings = { commands: new Map(), commandInputs: new Map() };
+  const settings = {
+    commands: new Map(),
+    commandInputs: new Map(),
+    commandRetention: retentionOf(options.retention),
+    outcomeBytesMax: outcomeBytesMax === undefined ? undefined : limitOrDefault('outcomeBytesMax', outcomeBytesMax, 0),
+  };
   const given = commands as Readonly<Record<string, AnyCommand>>;
   setCommands(settings, given, others);
   if (record === false) return { ...settings, callRecorder: undefined };
@@ -49,7 +66,7 @@ export function commandSettings(options: CommandStoreOptions, others: OtherSetti
 
 /** Replaces the commands, for a release of a node that changes nothing else. @throws `DefinitionInvalid` */
 export function setCommands(
-  settings: Omit<CommandSettings, 'callRecorder'>,
+  settings: Pick<CommandSettings, 'commands' | 'commandInputs'>,
   given: Readonly<Record<string, AnyCommand>>,
   encoding: InputEncoding,
 ): void {

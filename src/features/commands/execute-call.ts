@@ -91,7 +91,8 @@ export async function executeCall(
     // A call that stores no outcome may write nothing, but its record needs a batch.
     const evenEmpty = (record ?? execution.record) !== undefined && !isRemembered(call);
     const pending = store.transact(body, { meta: metaOf(execution, record), evenEmpty });
-    if (progress.thrown === undefined) return await pending;
+    // A full store may have yet to read the outcome of this id from a shared log, so that must confirm the refusal.
+    if (progress.thrown === undefined || isOutcomesFull(progress.thrown.error)) return await pending;
     // A durable store rejects only after its next sync. Recording the refusal now lets the next command share that.
     (pending as Promise<unknown>).catch(() => undefined);
     throw progress.thrown.error;
@@ -122,6 +123,10 @@ function metaOf({ name, call, acceptedMeta, rejectedMeta }: Execution, record: E
   const meta: Record<string, unknown> = metaOfCall(name, call);
   if (record !== undefined) meta[RECORDING] = record;
   return Object.assign(meta, call.refusal === undefined ? acceptedMeta : rejectedMeta);
+}
+
+function isOutcomesFull(error: unknown): boolean {
+  return error instanceof MemoirError && error.reason === 'OutcomesFull';
 }
 
 function mayBeDueToMeta(error: unknown): boolean {

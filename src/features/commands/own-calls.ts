@@ -15,9 +15,6 @@ export const NODE_USER = { id: 'memoir.node' };
 /** Begins the id that a handler gets for a call without one. */
 export const PLAIN_ID_PREFIX = 'memoir.run:';
 
-/** How long an id is remembered, in ms. A server has the same default. */
-const RETENTION_MS = 24 * 3_600_000;
-
 const ID_LENGTH_MAX = 256;
 
 /** The default time limit of a call, in ms. */
@@ -36,13 +33,13 @@ export function checkCallLimits(timeoutMs: unknown, signal: Abort | undefined): 
 }
 
 /** @param input as the caller has passed it @throws `OptionInvalid` */
-export function callWithId(name: string, command: AnyCommand, input: unknown, id: unknown): IdCall {
+export function callWithId(name: string, command: AnyCommand, input: unknown, id: unknown, retentionMs: number): IdCall {
   if (typeof id !== 'string' || id === '' || id.length > ID_LENGTH_MAX || !id.isWellFormed())
     throw new MemoirError('OptionInvalid', `id must be a text of 1 to ${ID_LENGTH_MAX} characters, got ${show(id)}`);
   const { omit } = command.options as CommandRecordingOptions<unknown>;
   // An input with `omit` is not hashed, because even a stored digest of 16 bits could reveal a short secret.
   const digest = hashOf([name, omit === undefined ? input : null]) >>> 16;
-  return { user: NODE_USER, retentionMs: RETENTION_MS, id, digest };
+  return { user: NODE_USER, retentionMs, id, digest };
 }
 
 /**

@@ -1,4 +1,4 @@
-import { MemoirError } from '../../core/facade.js';
+import { MemoirError, withDefaults } from '../../core/facade.js';
 import { host } from './host.js';
 
 /**
@@ -58,7 +58,7 @@ export interface ServerLimits {
   readonly valuesPerInput?: number;
   /**
    * The maximum size of the stored outcomes and sessions of all users, in estimated bytes. Near it, the server refuses
-   * new commands of the users who hold most. Default: a quarter of the heap's limit.
+   * new commands of the users who hold most. Default: the store's `outcomeBytesMax`.
    */
   readonly outcomeBytesPerStore?: number;
   /**
@@ -93,31 +93,13 @@ const DEFAULTS = {
   bytesWaitingPerConnection: 2 ** 20,
 };
 
-/** @throws `DefinitionInvalid` */
-export function resolveLimits(given: Partial<ServerLimits> = {}): Limits {
+/** @param outcomeBytesMax that of the store, if the server takes commands @throws `DefinitionInvalid` */
+export function resolveLimits(given: Partial<ServerLimits> = {}, outcomeBytesMax = Infinity): Limits {
   const memoryPerProcess = given.memoryPerProcess ?? Math.floor((host.heapLimit() ?? HEAP_BYTES) / 3);
-  const outcomeBytesPerStore = given.outcomeBytesPerStore ?? Math.floor((host.heapLimit() ?? HEAP_BYTES) / 4);
+  const outcomeBytesPerStore = given.outcomeBytesPerStore ?? outcomeBytesMax;
   const outcomes = { outcomeBytesPerStore, outcomeBytesPerUser: Math.ceil(outcomeBytesPerStore / 4) };
   const defaults = { ...DEFAULTS, ...outcomes, memoryPerProcess, memoryPerUser: Math.ceil(memoryPerProcess / 2) };
   return withDefaults<Limits>('limits', given, defaults, (value) => Number.isSafeInteger(value) || value === Infinity);
-}
-
-/** Checks an option that is an object of positive numbers, and fills in defaults. @throws `DefinitionInvalid` */
-export function withDefaults<T extends object>(
-  option: string,
-  given: Partial<T>,
-  defaults: T,
-  isWhole: (value: unknown) => boolean,
-): T {
-  const entries = Object.entries(given).filter(([, value]) => value !== undefined);
-  for (const [name, value] of entries) {
-    const path = `${option}.${name}`;
-    if (!Object.hasOwn(defaults, name))
-      throw invalidOption(path, `is unknown: use ${Object.keys(defaults).join(', ')}`);
-    if (!isWhole(value) || (value as number) < 1)
-      throw invalidOption(path, `must be a whole number from 1, got ${String(value)}`);
-  }
-  return { ...defaults, ...Object.fromEntries(entries) };
 }
 
 export function invalidOption(path: string, problem: string): MemoirError {

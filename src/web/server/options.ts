@@ -1,4 +1,5 @@
 import type { Commands, RecordingOptions } from '../../features/commands/command-types.js';
+import type { CommandRetention } from '../../features/commands/remembered-outcomes.js';
 import type { Answer } from '../../fsm/types.js';
 import type { EventSchemas, NoEvents, Tables } from '../../core/facade.js';
 import type { TraceContext, User } from '../../features/sessions/caller.js';
@@ -6,14 +7,6 @@ import type { AccessOptions } from './access/access-options.js';
 import type { RequestHead } from './http/exchange.js';
 import type { ServerLimits } from './limits.js';
 import type { Authenticate } from './login.js';
-
-/** How long a store remembers which commands have run, in milliseconds. */
-export interface CommandRetention {
-  /** How long the queue of a client is remembered after its newest command, in ms. Default: 30 days. */
-  readonly sessionMs: number;
-  /** How long the outcome of a command that was sent with an `id` is remembered, in ms. Default: 24 hours. */
-  readonly idMs: number;
-}
 
 /**
  * Appends an entry to the replicated log, and returns the complete answer that the state machine's `apply` gave for the
@@ -123,13 +116,11 @@ export interface ServeOptions<
    */
   readonly limits?: Partial<ServerLimits>;
   /**
-   * How long the store remembers which commands have run, so that a retry does not run them again. Default: set per
-   * field.
+   * Replaces the store's `retention` for the commands of this server, including those of its `run`. Default: the
+   * store's.
    *
-   * Each id is a row in memory until it expires. If you receive many, shorten `retention.idMs`, and let commands return
-   * small results. No outcome is deleted early to make room. Instead, a user who has too many gets 429 for new
-   * commands. Raising `retention` does not extend stored outcomes. A retry whose outcome expired under the old value
-   * runs again, even with its `age`.
+   * A user who has too many outcomes gets 429 for new commands. A retry whose outcome expired under an earlier, shorter
+   * value runs again, even with its `age`.
    */
   readonly retention?: Partial<CommandRetention>;
   /**

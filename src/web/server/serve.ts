@@ -185,8 +185,9 @@ function createHandler(
   const { warn } = warnOnce(onError);
   const draining = new AbortController();
   const closing = new AbortController();
-  const limits = resolveLimits(given.limits);
   const store = storeOf(served);
+  const reader = new StateReader(store);
+  const limits = resolveLimits(given.limits, given.commands && reader.outcomes.bytesMax);
   const policy = new Policy(store, given, warn);
   const definitions = servedDefinitions(policy);
   checkVersions(definitions);
@@ -199,7 +200,7 @@ function createHandler(
     users: new UserLimits(limits),
     scheduler: new Scheduler(),
     memory: new MemoryAccount(limits),
-    reader: new StateReader(store),
+    reader,
     originalHeads: new OriginalHeads(given.secret),
     forwardFailures: new ForwardFailures(onError),
     onError,

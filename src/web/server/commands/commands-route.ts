@@ -1,13 +1,15 @@
 import type { AnyCommand } from '../../../features/commands/command-types.js';
+import { measure } from '../../../features/commands/measure.js';
 import { refuseRecordedSecrets } from '../../../features/commands/recorded-secrets.js';
+import { retentionOf } from '../../../features/commands/remembered-outcomes.js';
 import { createRecorders } from '../../../store/facade.js';
 import { detached, platform, SESSIONS } from '../../../core/facade.js';
 import { NODE, type NodeInternals } from '../../../fsm/node/node-internals.js';
 import { ENCODE_CALL, type ReplicatedFsm } from '../../../fsm/replicated-fsm.js';
 import { tableOf } from '../access/policy.js';
 import type { Reply } from '../http/exchange.js';
-import { invalidOption, withDefaults } from '../limits.js';
-import type { AnyServeOptions, CommandRetention } from '../options.js';
+import { invalidOption } from '../limits.js';
+import type { AnyServeOptions } from '../options.js';
 import type { ReadParts } from '../reads/read-parts.js';
 import type { RequestContext } from '../request-context.js';
 import type { Route, ServerParts } from '../route.js';
@@ -19,7 +21,6 @@ import { createJobs, type JobSettings } from './create-jobs.js';
 import { describeCommands } from './describe-commands.js';
 import type { Executor } from './executor.js';
 import { machineExecutor } from './machine-executor.js';
-import { measure } from './measure.js';
 import { nodeExecutor } from './node-executor.js';
 import { askWriter } from './other-writer.js';
 import { OutcomeBound } from './outcome-bound.js';
@@ -30,9 +31,6 @@ import { ServedCommand } from './served-command.js';
 import { StoreExecutor, type WritableStore } from './store-executor.js';
 import { UndoExecutor } from './undo-executor.js';
 import { uniqueFieldNamer } from './unique-fields.js';
-
-const DAY_MS = 86_400_000;
-const RETENTION: CommandRetention = { sessionMs: 30 * DAY_MS, idMs: DAY_MS };
 
 /** Inputs up to this size are not charged to the user's memory: the accounting would cost more than a small command. */
 const UNCHARGED_BYTES = 2 ** 16;
@@ -62,7 +60,7 @@ export function commandsRoute(served: object, parts: ReadParts, options: AnyServ
   const all = [...undoCommands(), ...own];
   const settings: JobSettings = {
     commands: byName([CONFIRMING, ...all]),
-    retention: withDefaults('retention', options.retention ?? {}, RETENTION, Number.isSafeInteger),
+    retention: retentionOf(options.retention, parts.reader.outcomes.retention),
     // In a cluster, the leader records a command.
     recorders: ENCODE_CALL in served || NODE in served ? undefined : recordersOf(all, options, parts),
     policy,

@@ -1,3 +1,5 @@
+import type { Size } from '../../../features/commands/measure.js';
+import type { CommandRetention } from '../../../features/commands/remembered-outcomes.js';
 import { expiredRefusal, idOfCall, refusalOf, type Call } from '../../../features/commands/run-once.js';
 import { MemoirError, platform, type Steps } from '../../../core/facade.js';
 import type { CommandRecorder } from '../../../store/facade.js';
@@ -7,12 +9,11 @@ import { digestOf, fromWire } from '../../protocol/wire-values.js';
 import type { Policy } from '../access/policy.js';
 import { definitionsDiffer } from '../http/problems.js';
 import type { Limits } from '../limits.js';
-import type { AnyServeOptions, CommandRetention } from '../options.js';
+import type { AnyServeOptions } from '../options.js';
 import type { ServedStore } from '../resources/store-states.js';
 import { CONFIRMING } from './built-in-commands.js';
 import type { CommandRequest } from './command-request.js';
 import type { Job } from './executor.js';
-import type { Size } from './measure.js';
 import { commandPath, type CheckedRequest } from './read-request.js';
 import type { ResultFilters } from './result-filter.js';
 import { findCommand, type CheckedInput, type ServedCommand } from './served-command.js';
@@ -54,7 +55,7 @@ export function* createJobs(
 ): Steps<readonly Job[]> {
   const { client, confirmed = 0 } = body;
   const { user, limits } = request.context;
-  const retentionMs = retentionOf(body, request, settings.retention);
+  const retentionMs = retentionMsOf(body, request, settings.retention);
   const trace = traceOf(request.context.incoming, settings.trace, settings.onError);
   const hidden = settings.policy.fieldsToKeep(user);
   const jobs: Job[] = [];
@@ -89,7 +90,7 @@ export function* createJobs(
   return jobs;
 }
 
-function retentionOf({ client }: CheckedRequest, { context }: CommandRequest, retention: CommandRetention): number {
+function retentionMsOf({ client }: CheckedRequest, { context }: CommandRequest, retention: CommandRetention): number {
   if (client !== undefined) return retention.sessionMs;
   return context.incoming.direct?.hasId === false ? Math.min(WITHOUT_ID_MS, retention.idMs) : retention.idMs;
 }

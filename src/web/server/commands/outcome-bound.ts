@@ -1,8 +1,8 @@
-// Decides whether a user has room for the outcome of another command.
+// Divides the room of a store's `RememberedOutcomes` among the users of a server.
 //
 // Invariants:
-// - Outcomes are replicated state, so none is evicted, and no transaction or entry checks the bound. A command is
-//   refused before it starts, and nothing of it is stored. A repetition is never refused.
+// - Outcomes are replicated state, so none is evicted, and no entry checks the bound. A command is refused before it
+//   starts, and nothing of it is stored. A repetition is never refused.
 // - A user has room below `outcomeBytesPerUser`, and while holding less than the store has free. So those who hold most
 //   are refused first, and leave room for the others. This is the "dynamic threshold" rule of network switch buffers.
 // - The size of an outcome is unknown until its command has run, so a command in flight counts with a guess. A guess
@@ -12,19 +12,17 @@
 
 import {
   COMMAND_IDS,
-  type HistoryStamp,
   OUTCOMES,
   QUOTA_WARNING_SHARE,
   SESSIONS,
   type Steps,
   type View,
 } from '../../../core/facade.js';
+import { bytesOfRow, type OutcomeTally } from '../../../features/commands/outcome-tally.js';
 import { FORGET_MAX, type Call } from '../../../features/commands/run-once.js';
 import type { SessionTables } from '../../../features/commands/session-tables.js';
-import type { StateListener } from '../resources/store-states.js';
 import type { ServerParts } from '../route.js';
 import type { Job } from './executor.js';
-import { bytesOfRow, OutcomeTally } from './outcome-tally.js';
 
 /** The estimated size of a running command's outcome, in addition to the size of its input. */
 const IN_FLIGHT_BYTES = 2 ** 14;
@@ -51,26 +49,24 @@ interface InFlight {
   readonly ends: Set<Promise<void>>;
 }
 
-/** Expiry times are rounded to the retention period of ids divided by this number. */
-const EXPIRY_STEPS = 256;
-
 export class OutcomeBound {
   readonly #parts: ServerParts;
-  readonly #counter: OutcomeCounter;
+  readonly #idMs: number;
   readonly #now: () => number;
   readonly #inFlight = new Map<string, InFlight>();
   #inFlightBytes = 0;
+  #counting: Promise<void> | undefined;
 
   /** @param now the time that the next transaction gets */
   constructor(parts: ServerParts, idMs: number, now: () => number) {
     this.#parts = parts;
-    this.#counter = new OutcomeCounter(parts, idMs);
+    this.#idMs = idMs;
     this.#now = now;
   }
 
   /** Decides whether a call may run. On `new`, start it at once and `track` it. Retries are `new` if there is room. */
   admit(call: Call): Admission {
-    const tally = this.#counter.current();
+    const tally = this.#completeTally();
     if (tally instanceof Promise) return tally;
     const user = String(call.user.id);
     const holding = tally.users.get(user);
@@ -87,6 +83,16 @@ export class OutcomeBound {
     const admission = this.#admitWithoutRoom(call, tally);
     if (admission !== 'new') this.#warn('QuotaReached', admission.limit, held, tally);
     return admission;
+  }
+
+  /** Returns a promise while the rows are being counted: before the first command, and after a restore. */
+  #completeTally(): OutcomeTally | Promise<void> {
+    if (this.#counting !== undefined) return this.#counting;
+    const { reader, scheduler } = this.#parts;
+    const tally = reader.outcomes.tally(this.#idMs);
+    if (tally.countSome()) return tally;
+    this.#counting = scheduler.run(this, count(tally)).finally(() => (this.#counting = undefined));
+    return this.#counting;
   }
 
   #warnIfNearlyFull(held: number, tally: OutcomeTally): void {
@@ -179,44 +185,6 @@ export class OutcomeBound {
   }
 }
 
-/**
- * Keeps a tally of the session tables. It reads them before the first command, and again after an erasure or a restore,
- * whose changes are in no batch. In between, it follows the batches, whichever process has written them.
- */
-class OutcomeCounter {
-  readonly #parts: ServerParts;
-  readonly #stepMs: number;
-  readonly #listener: StateListener = { deliver: (batch) => this.#tally?.addBatch(batch), reset: () => undefined };
-  #tally: OutcomeTally | undefined;
-  /** Set if the tally is complete. */
-  #countedAt: HistoryStamp | undefined;
-  #counting: Promise<void> | undefined;
-
-  constructor(parts: ServerParts, idMs: number) {
-    this.#parts = parts;
-    this.#stepMs = Math.ceil(idMs / EXPIRY_STEPS);
-    parts.closed.addEventListener('abort', () => {
-      if (this.#tally !== undefined) parts.reader.states.listeners.delete(this.#listener);
-    });
-  }
-
-  /** The tally of the current state. While it is still being counted, returns a promise: await it and call again. */
-  current(): OutcomeTally | Promise<void> {
-    const { reader, scheduler, memory, closed } = this.#parts;
-    if (this.#counting !== undefined) return this.#counting;
-    if (this.#countedAt?.isValid === true) return this.#tally!;
-    this.#countedAt = undefined;
-    reader.states.listeners.add(this.#listener);
-    const nobody = { signal: closed, charge: () => memory.charge() };
-    const steps = reader.present(nobody, (view) => this.#count(view as unknown as View<SessionTables>));
-    if (steps.next().done === true) return this.#tally!;
-    this.#counting = scheduler.run(this, steps).finally(() => (this.#counting = undefined));
-    return this.#counting;
-  }
-
-  *#count(view: View<SessionTables>): Steps<void> {
-    this.#tally = new OutcomeTally(view.offset, this.#stepMs);
-    yield* this.#tally.addState(view);
-    this.#countedAt = this.#parts.reader.stamp();
-  }
+function* count(tally: OutcomeTally): Steps<void> {
+  while (!tally.countSome()) yield;
 }

@@ -11,7 +11,7 @@ import {
   type Tables,
   type View,
 } from '../../../core/facade.js';
-import { internalsOf, PAST, workOnPast, type PastWork } from '../../../store/facade.js';
+import { internalsOf, PAST, REMEMBERED_OUTCOMES, workOnPast, type PastWork } from '../../../store/facade.js';
 import { host } from '../host.js';
 import type { Charge } from './memory-account.js';
 import { LABEL, StoreStates, type ServedStore } from './store-states.js';
@@ -59,6 +59,11 @@ export class StateReader {
 
   get states(): StoreStates {
     return (this.#states ??= StoreStates.of(this.#store));
+  }
+
+  /** A closed store has no `states`, and a node may be served with one. @throws `DefinitionInvalid` */
+  get outcomes(): StoreStates['outcomes'] {
+    return internalsOf(this.#store)[REMEMBERED_OUTCOMES]?.() ?? this.states.outcomes;
   }
 
   /** By table: the offset before which its states are recomputed. Empty if the past is read as it was recorded. */

@@ -10,7 +10,8 @@ import {
   type Tables,
   type View,
 } from '../../../core/facade.js';
-import { internalsOf, PAST, type PastReads, type ReadableStore } from '../../../store/facade.js';
+import type { RememberedOutcomes } from '../../../features/commands/remembered-outcomes.js';
+import { internalsOf, PAST, REMEMBERED_OUTCOMES, type PastReads, type ReadableStore } from '../../../store/facade.js';
 
 export type ServedStore = ReadableStore<Tables, EventSchemas>;
 
@@ -56,6 +57,14 @@ export class StoreStates implements Maintainer {
   /** Defined if the store recomputes its past, even if it is wrapped. */
   get recomputedPast(): PastReads | undefined {
     return internalsOf(this.#host.log)[PAST]?.();
+  }
+
+  /** Also of a wrapped store. @throws `DefinitionInvalid` */
+  get outcomes(): RememberedOutcomes {
+    const outcomes = internalsOf(this.#host.log)[REMEMBERED_OUTCOMES]?.();
+    if (outcomes !== undefined) return outcomes;
+    const message = 'the store comes from an older copy of memoir, so this server cannot run its commands: use one copy';
+    throw new MemoirError('DefinitionInvalid', message, { path: 'commands' });
   }
 
   /** A view of recorded rows, valid while pinned. Undefined if the state is not in memory or has erased values. */

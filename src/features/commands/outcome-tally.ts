@@ -1,12 +1,15 @@
 // The sizes of the rows in the session tables, for each user and in total.
 //
 // Invariants:
-// - A tally is the sum of the rows of one state and of the changes after it. The order of these does not matter, so
-//   batches are added while the state is still being read.
+// - A tally is the sum of the rows at its creation and of all later writes and undos, including those that are not yet
+//   durable. The order of these does not matter, so writes are added while the rows are still being counted.
 // - It depends only on the rows, so each process has the same for the same state, also after a restart.
 
-import type { SessionTables } from '../../../features/commands/session-tables.js';
-import { COMMAND_IDS, OUTCOMES, SESSIONS, type Steps, type View } from '../../../core/facade.js';
+import { COMMAND_IDS, OUTCOMES, SESSIONS } from '../../codecs/schema/table-roles.js';
+import { ChunkedArray } from '../../engine/indexes/chunked-array.js';
+import type { Engine } from '../../engine/tables/engine.js';
+import type { TableState } from '../../engine/tables/table-state.js';
+import type { Steps } from '../../platform/async/steps.js';
 import { measure } from './measure.js';
 
 /** The memory overhead of a row: its key, and its entries in indexes. */
@@ -19,12 +22,6 @@ interface Row {
   readonly user: string;
   /** Absent for the outcomes of a client's queue, which are deleted with its session. */
   readonly expires?: number;
-}
-
-interface Change {
-  readonly table: string;
-  readonly before?: object | undefined;
-  readonly after?: object | undefined;
 }
 
 export function bytesOfRow(row: object): number {
@@ -69,43 +66,55 @@ export class Holding {
 export class OutcomeTally {
   readonly total = new Holding();
   readonly users = new Map<string, Holding>();
-  readonly #offset: number;
-  readonly #stepMs: number;
+  readonly #engine: Engine;
+  readonly #tables: readonly TableState[];
+  /** Undefined once all rows are counted. */
+  #counting: Steps<void> | undefined;
 
-  /**
-   * @param offset the offset of the state which `addState` gets
-   * @param stepMs times of expiry are rounded up to this
-   */
-  constructor(offset: number, stepMs: number) {
-    this.#offset = offset;
-    this.#stepMs = stepMs;
+  /** @param stepMs times of expiry are rounded up to this */
+  constructor(
+    engine: Engine,
+    readonly stepMs: number,
+  ) {
+    this.#engine = engine;
+    this.#tables = [SESSIONS, OUTCOMES, COMMAND_IDS].flatMap((name) => engine.tables.get(name) ?? []);
+    this.#counting = this.#count(this.#tables.map(copyOfRows));
+    for (const { name, rowSize } of this.#tables)
+      rowSize.onReplace = (before, after) => this.#replace(name, before as Row | undefined, after as Row | undefined);
   }
 
-  *addState(view: View<SessionTables>): Steps<void> {
+  /** False after a restore has replaced the tables. */
+  get isCurrent(): boolean {
+    return this.#tables.every((table) => this.#engine.tables.get(table.name) === table);
+  }
+
+  /** Counts some more of the first rows. Returns true if all are counted. */
+  countSome(): boolean {
+    if (this.#counting?.next().done === true) this.#counting = undefined;
+    return this.#counting === undefined;
+  }
+
+  *#count(tables: readonly ChunkedArray<object>[]): Steps<void> {
     let bytes = 0;
-    for (const table of [SESSIONS, OUTCOMES, COMMAND_IDS] as const)
-      for (const row of (view[table] as { scan(): Iterable<Row> }).scan()) {
-        bytes += this.#add(row, 1);
+    for (const rows of tables)
+      for (const [, row] of rows.entries()) {
+        if (row !== undefined) bytes += this.#add(row as Row, 1);
         if (bytes < STEP_BYTES) continue;
         bytes = 0;
         yield;
       }
   }
 
-  addBatch({ offset, changes }: { readonly offset: number; readonly changes: readonly Change[] }): void {
-    if (offset <= this.#offset) return;
-    for (const { table, before, after } of changes) {
-      if (table !== SESSIONS && table !== OUTCOMES && table !== COMMAND_IDS) continue;
-      // Skip session updates that keep the expiry time: they change only counters, and not the row's size.
-      if (table === SESSIONS && (before as Row | undefined)?.expires === (after as Row | undefined)?.expires) continue;
-      if (after !== undefined) this.#add(after as Row, 1);
-      if (before !== undefined) this.#add(before as Row, -1);
-    }
+  #replace(table: string, before: Row | undefined, after: Row | undefined): void {
+    // Skip session updates that keep the expiry time: they change only counters, and not the row's size.
+    if (table === SESSIONS && before?.expires === after?.expires) return;
+    if (after !== undefined) this.#add(after, 1);
+    if (before !== undefined) this.#add(before, -1);
   }
 
   #add(row: Row, sign: 1 | -1): number {
     const bytes = sign * bytesOfRow(row);
-    const expires = row.expires === undefined ? undefined : Math.ceil(row.expires / this.#stepMs) * this.#stepMs;
+    const expires = row.expires === undefined ? undefined : Math.ceil(row.expires / this.stepMs) * this.stepMs;
     const holding = this.users.get(row.user) ?? new Holding();
     holding.add(bytes, expires);
     this.total.add(bytes, expires);
@@ -113,4 +122,10 @@ export class OutcomeTally {
     else this.users.set(row.user, holding);
     return bytes;
   }
+}
+
+function copyOfRows({ rows }: TableState): ChunkedArray<object> {
+  const copy = new ChunkedArray<object>();
+  copy.copyFrom(rows);
+  return copy;
 }
