@@ -20,7 +20,10 @@ import type { RememberedOutcomes } from './remembered-outcomes.js';
 import { infoOfCall, type Call, type IdCall, type PlainCall } from './run-once.js';
 
 type RunnerParts = EventParts &
-  Pick<ProjectionParts, 'afterRebuilds'> & { readonly settings: CommandSettings; readonly outcomes: RememberedOutcomes };
+  Pick<ProjectionParts, 'afterRebuilds'> & {
+    readonly settings: CommandSettings;
+    readonly outcomes: RememberedOutcomes;
+  };
 
 /** What has become of an attempt so far. */
 interface Progress {

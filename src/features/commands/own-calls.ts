@@ -33,7 +33,13 @@ export function checkCallLimits(timeoutMs: unknown, signal: Abort | undefined): 
 }
 
 /** @param input as the caller has passed it @throws `OptionInvalid` */
-export function callWithId(name: string, command: AnyCommand, input: unknown, id: unknown, retentionMs: number): IdCall {
+export function callWithId(
+  name: string,
+  command: AnyCommand,
+  input: unknown,
+  id: unknown,
+  retentionMs: number,
+): IdCall {
   if (typeof id !== 'string' || id === '' || id.length > ID_LENGTH_MAX || !id.isWellFormed())
     throw new MemoirError('OptionInvalid', `id must be a text of 1 to ${ID_LENGTH_MAX} characters, got ${show(id)}`);
   const { omit } = command.options as CommandRecordingOptions<unknown>;

@@ -10,14 +10,7 @@
 // - Only a command deletes confirmed outcomes, and on a state machine expired ones. So a user without room may run one
 //   that deletes some, if that leaves less than the user held on first running out of room.
 
-import {
-  COMMAND_IDS,
-  OUTCOMES,
-  QUOTA_WARNING_SHARE,
-  SESSIONS,
-  type Steps,
-  type View,
-} from '../../../core/facade.js';
+import { COMMAND_IDS, OUTCOMES, QUOTA_WARNING_SHARE, SESSIONS, type Steps, type View } from '../../../core/facade.js';
 import { bytesOfRow, type OutcomeTally } from '../../../features/commands/outcome-tally.js';
 import { FORGET_MAX, type Call } from '../../../features/commands/run-once.js';
 import type { SessionTables } from '../../../features/commands/session-tables.js';

@@ -63,7 +63,8 @@ export class StoreStates implements Maintainer {
   get outcomes(): RememberedOutcomes {
     const outcomes = internalsOf(this.#host.log)[REMEMBERED_OUTCOMES]?.();
     if (outcomes !== undefined) return outcomes;
-    const message = 'the store comes from an older copy of memoir, so this server cannot run its commands: use one copy';
+    const message =
+      'the store comes from an older copy of memoir, so this server cannot run its commands: use one copy';
     throw new MemoirError('DefinitionInvalid', message, { path: 'commands' });
   }
 

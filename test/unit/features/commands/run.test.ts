@@ -140,6 +140,24 @@ describe.each(Object.entries(places))('run on %s', (_name, place) => {
     await expect(app.run('fail', 'reject', { id: 'first' })).rejects.toThrow('the id was used for another command');
   });
 
+  it('remembers an id for retention.idMs', async () => {
+    const app = await open({ retention: { idMs: 5_000_000 } });
+    await app.run('flag', 'a', { id: 'a' });
+    const { expires } = await app.read((view) => view['memoir.commandIds'].getOrThrow(['memoir.node', 'a']));
+    expect((expires - Date.now()) / 1_000_000).toBeCloseTo(5, 0);
+  });
+
+  it('refuses new ids at outcomeBytesMax, also of calls that are not awaited, and forgets none', async () => {
+    const app = await open({ outcomeBytesMax: 25_000 });
+    const echo = (id?: string) => app.run('echo', { text: 'x'.repeat(10_000) }, id === undefined ? {} : { id });
+    const settled = await Promise.allSettled(['a', 'b', 'c', 'd'].map(echo));
+    const full = { status: 'rejected', reason: { name: 'MemoirError', code: 'HistoryFull', reason: 'OutcomesFull' } };
+    expect(settled).toMatchObject([{ value: {} }, { value: {} }, { value: {} }, full]);
+    await expect(app.run('flag', 'refused', { id: 'e' })).rejects.toMatchObject(full.reason);
+    expect([(await echo('a')).repeated, (await echo()).value.n]).toEqual([true, 1]);
+    expect(await app.read((view) => [view['memoir.commandIds'].size, view.flags.size])).toEqual([3, 0]);
+  });
+
   it('runs as the user memoir.node, with new UUIDs for each call', async () => {
     const app = await open();
     const all = await Promise.all([app.run('who', null), app.run('who', null), app.run('who', null, { id: '3' })]);
