@@ -107,7 +107,7 @@ class HistoryLimit {
     return (
       `the heap of ${mebibytes(heap.limit)} is nearly full, so this store ${refuses} writes. Its history takes up to ` +
       `${mebibytes(this.#parts.retention.windowBytes)}. Delete old batches with \`store.compact(offset)\`, ` +
-      `limit them with \`keep\`, store them with \`openStore\`, or raise ${heapSetting()}`
+      `limit them with \`keep: { bytes }\`, store them with \`openStore\`, or raise ${heapSetting()}`
     );
   }
 }
