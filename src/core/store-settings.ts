@@ -27,6 +27,8 @@ export interface StoreSettings extends Required<Omit<CoreOptions<Tables>, 'table
   readonly hasAsyncPast: boolean;
   /** A state machine can change the fields between two transactions, so keep this object, and not a copy. */
   readonly rules: OutcomeRules;
+  /** See `WriteSettings`. */
+  readonly appliesEntries: boolean;
   /** An identity that a store shares with its background projections. See `ReadScope`. */
   readonly family: object;
 }
@@ -65,8 +67,13 @@ export function refuseLog(options: unknown): void {
     throw invalid('log', "unknown option of a store in memory: use `await openStore({ tables, log })` from 'memoir'");
 }
 
-/** Checks the options other than `tables`, and fills in defaults. @throws `DefinitionInvalid`, `RuntimeUnsupported` */
-export function coreSettings(options: CoreOptions<Tables>, rules = CURRENT_RULES): Omit<StoreSettings, 'definitions'> {
+/**
+ * Checks the options other than `tables`, and fills in defaults.
+ *
+ * @param rules given only for a state machine
+ * @throws `DefinitionInvalid`, `RuntimeUnsupported`
+ */
+export function coreSettings(options: CoreOptions<Tables>, rules?: OutcomeRules): Omit<StoreSettings, 'definitions'> {
   checkRuntime();
   const { keep = DEFAULT_KEEP } = options;
   const mode = choiceOrDefault('mode', options.mode, ['development', 'production']);
@@ -86,7 +93,8 @@ export function coreSettings(options: CoreOptions<Tables>, rules = CURRENT_RULES
     filterRows,
     development: mode === 'development',
     hasAsyncPast: false,
-    rules,
+    rules: rules ?? CURRENT_RULES,
+    appliesEntries: rules !== undefined,
     family: {},
     clock,
     lineage,

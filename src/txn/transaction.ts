@@ -9,6 +9,7 @@ import { isReserved, RESERVED_PREFIX } from '../log/system-catalog/sequences.js'
 import { checkOptions, MemoirError, showOutline } from '../platform/errors.js';
 import { stackFull } from '../platform/runtime/stack-guard.js';
 import type { Warn } from '../platform/warnings.js';
+import { heapRefusal, nextCheck, UNGUARDED_BYTES, WRITE_BYTES } from './heap-guard.js';
 import type { LazyWrites } from './lazy-writes.js';
 import { CheckedReader } from './reads/checked-reader.js';
 import { STALE_READS, type StaleReads } from './reads/read-stale.js';
@@ -55,7 +56,7 @@ export class OpenTransaction implements WriteContext, FoldingBody<OpenTransactio
   id: string | undefined;
   meta: Meta;
   readonly engine: Engine;
-  readonly settings: CallerSettings;
+  readonly settings: WriteSettings & CallerSettings;
   readonly development: boolean;
   isUnsampled = false;
   readonly guards: WriteContext['guards'];
@@ -108,6 +109,10 @@ export class OpenTransaction implements WriteContext, FoldingBody<OpenTransactio
   #unfoldedVersion: number | undefined;
   #random: (() => number) | undefined;
   #open = true;
+  /** The estimated memory of what the transaction has added, the number of those writes, and the next size to check. */
+  #addedBytes = 0;
+  #added = 0;
+  #checkAt = UNGUARDED_BYTES;
 
   constructor(start: TransactionStart) {
     const { engine, settings, sequences, hooks, development, lineage, offset, at, id, meta } = start;
@@ -186,6 +191,21 @@ export class OpenTransaction implements WriteContext, FoldingBody<OpenTransactio
    */
   get abortReason(): MemoirError | undefined {
     return this.statements > 0 ? this.abort(undefined) : this.#abortReason;
+  }
+
+  chargeHeap(bytes: number): void {
+    this.#added++;
+    this.#addedBytes += WRITE_BYTES + bytes;
+    if (this.#addedBytes >= this.#checkAt) this.#checkHeap();
+  }
+
+  #checkHeap(): void {
+    const { settings, rules, limits } = this;
+    // Only the program can split its work. Folds, erasures and the store's own batches have other rules or limits.
+    if (settings.appliesEntries === true || rules !== settings.rules || limits !== settings) return;
+    const refusal = heapRefusal(this.#addedBytes, this.#added);
+    if (refusal !== undefined) throw this.abortWith(refusal);
+    this.#checkAt = nextCheck(this.#addedBytes);
   }
 
   writer(name: string): UntypedTableWriter {
@@ -340,8 +360,20 @@ export class OpenTransaction implements WriteContext, FoldingBody<OpenTransactio
     const next = options === undefined ? last + 1 : Math.max(last + 1, lowestId(options));
     if (next > Number.MAX_SAFE_INTEGER)
       throw new MemoirError('OptionInvalid', `the sequence ${name} has no numbers after ${last}`);
+    if (this.changedSequences?.has(name) !== true) this.#chargeSequence(name);
     this.recordSequence(name, next);
     return next;
+  }
+
+  /** @throws `BatchTooLarge` */
+  #chargeSequence(name: string): void {
+    const actual = (this.changedSequences?.size ?? 0) + 1;
+    const limit = this.limits.batchChangesMax;
+    if (actual > limit && this.rulesVersion >= 2) {
+      const problem = `the transaction uses ${actual} sequences, and batchChangesMax is ${limit}`;
+      throw new MemoirError('BatchTooLarge', `${problem}: split it, or raise the limit`, { limit, actual });
+    }
+    this.chargeHeap(name.length);
   }
 
   /** The events of the batch so far; undefined if there are none. */

@@ -59,6 +59,8 @@ export interface TableDefinition extends TableConstraints {
   readonly indexes: readonly IndexDefinition[];
   /** True if the size of the rows is counted, for a limit of the table or of the store. */
   readonly isMeasured?: boolean;
+  /** True if `validate` may return a stored value instead of a copy, as on a client. A write must not modify that. */
+  readonly reusesRows?: boolean;
   /** True if older rows are migrated, which may change their keys and so make two rows collide. */
   readonly isMigrated?: boolean;
   /** Returns the table's version and former names. Set only by a store that converts older data. */

@@ -5,6 +5,7 @@ import type { Row } from '../definitions/index-definition.js';
 import { ResolvedDefinition } from '../schema-history/resolved-definition.js';
 import { findNamed, type Identity, type RootIdentity } from '../schema-history/schema-history.js';
 import { cloneData, isPlainObject } from '../values/plain-data.js';
+import { ownTexts } from '../values/own-text.js';
 import { TraversalLimits } from '../values/traversal-limits.js';
 import type { CurrentRowSchema, StepWatch } from './current-schema.js';
 import { fromIds, type ConvertedRow } from './from-ids.js';
@@ -93,6 +94,7 @@ function finisher(result: ResolvedDefinition, reader: ResolvedDefinition, now: C
       const checked = isAsDefined ? { row: own, unknown: [] } : strict(first(own, []));
       const converted = unknown.length === 0 ? checked : keeping(first(own, unknown));
       const normal = normalize(converted.row, new TraversalLimits('SchemaIncompatible')) as Row;
+      ownTexts(normal, row);
       return { row: normal, unknown: converted.unknown };
     } catch (error) {
       throw incompatible(

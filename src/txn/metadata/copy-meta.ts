@@ -1,6 +1,7 @@
 import { toMemoirError } from '../../codecs/bytes/value-error.js';
 import { keySize, sortPlain } from '../../codecs/shapes/key-order.js';
 import { checkInputSize, copyLimit, limitedTo, valueBytesMax } from '../../codecs/values/input-limits.js';
+import { ownTexts } from '../../codecs/values/own-text.js';
 import { copyPlain, isPlainObject, sizeOf } from '../../codecs/values/plain-data.js';
 import { lockDates } from '../../codecs/values/read-only-dates.js';
 import type { Meta } from '../../log/batch.js';
@@ -22,6 +23,7 @@ export function copyMeta(given: unknown, input: unknown, { rules, rowBytesMax }:
   } catch (error) {
     throw toMemoirError(error, 'meta');
   }
+  ownTexts(meta);
   if (isCurrent) {
     meta = sortPlain(meta);
     checkSize(withoutRecording(meta), valueBytesMax(rowBytesMax));

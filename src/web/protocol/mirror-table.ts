@@ -68,7 +68,7 @@ export function mirrorTable(
   const shape = { kind: 'plain' } as const;
   return {
     // Development mode validates twice unless both functions are the same.
-    table: withDefinition(given, { ...definition, shape, indexes, validate, normalize: validate }),
+    table: withDefinition(given, { ...definition, shape, indexes, validate, normalize: validate, reusesRows: true }),
     name,
     hidden,
     primaryKey,

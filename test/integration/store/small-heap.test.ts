@@ -24,6 +24,8 @@ it.each([
   ['saves without a pause', ['HeapNearlyFull', 'HistoryFull', 'no batch lost', 'recovered']],
   ['saves to memoir/core', ['HeapNearlyFull', 'HistoryFull', 'no batch lost', 'recovered']],
   ['puts of the same text', []],
+  ['short parts of large texts', []],
+  ['updates beside the large text of a Zod row', []],
   ['stores that are never closed', expect.any(Array)],
   ['a growing table', ['HeapNearlyFull']],
   ['two stores whose rows share a text', ['0 warnings for one', 'HeapNearlyFull']],
@@ -37,6 +39,15 @@ it.each([
   ['an erasure beside half a heap', expect.arrayContaining(['erased'])],
 ])('a process with a heap of 128 MB survives %s', async (scenario, reasons) => {
   expect(await run(scenario)).toEqual(reasons);
+});
+
+it.each(
+  ['large events', 'small events', 'large rows', 'small rows', 'names'].flatMap((writes) => [
+    `one body with ${writes} in memory`,
+    `one body with ${writes} on a folder`,
+  ]),
+)('refuses %s before it fills the heap, and commits a smaller one', async (scenario) => {
+  expect(await run(scenario)).toEqual(['TransactionTooLarge', 'head 0', 'head 1']);
 });
 
 it('opens and reads a bulk update in the heap that has written it', async () => {

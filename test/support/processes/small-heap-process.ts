@@ -4,7 +4,14 @@ import * as z from 'zod';
 
 import { tables as starterTables } from '../../../cli/starter/schema.js';
 import { createStore as createCoreStore, type CoreStore } from '../../../src/entries/core.js';
-import { createStore, openStore, table, type DurableStore, type MemoirError } from '../../../src/entries/index.js';
+import {
+  createStore,
+  openStore,
+  table,
+  type DurableStore,
+  type MemoirError,
+  type Transaction,
+} from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/entries/log-file.js';
 
 const [scenario, dir] = process.argv.slice(2) as [string, string];
@@ -44,7 +51,77 @@ function fillAndCompact(store: Pick<CoreStore<typeof tables>, 'transact' | 'comp
   }
 }
 
+/** A short part of a new text of 200 kB, as a program finds it in a page. */
+function titleOf(id: number, length = 30): string {
+  const page = Buffer.from(`<title>${`Page ${id}`.padEnd(length, '.')}</title>${'x'.repeat(200_000)}`).toString();
+  return /<title>(.*?)<\/title>/.exec(page)![1]!;
+}
+
+const growing = { ...options, events: { Saved: Doc } };
+type GrowingTx = Transaction<typeof tables, typeof growing.events>;
+
+const GROWTH: Record<string, (tx: GrowingTx, i: number) => unknown> = {
+  'large events': (tx, i) => tx.emit('Saved', doc(i, i, 200_000)),
+  'small events': (tx, i) => tx.emit('Saved', doc(i, i, 0), { stream: `stream-${i}` }),
+  'large rows': (tx, i) => tx.docs.put(doc(i, i, 88_000)),
+  'small rows': (tx, i) => tx.docs.put(doc(i, i, 0)),
+  names: (tx, i) => tx.nextId(`invoices of ${i}`),
+};
+
+/** Writes without end, and then nine tenths of what was accepted, which the store must be able to commit. */
+async function outgrowHeap(write: (typeof GROWTH)[string], isDurable: boolean): Promise<void> {
+  const log = fileLog({ dir, fsync: 'never' });
+  const store: { head: number; transact(body: (tx: GrowingTx) => void): unknown; close(): unknown } = isDurable
+    ? await openStore({ ...growing, log })
+    : createStore(growing);
+  let accepted = 0;
+  const untilRefused = (tx: GrowingTx): void => {
+    try {
+      for (; ; accepted++) write(tx, accepted);
+    } catch {
+      // The transaction must fail anyway, so that its batch does not depend on the heap.
+    }
+  };
+  await Promise.try(() => store.transact(untilRefused)).catch(options.onError);
+  reasons.add(`head ${store.head}`);
+  await store.transact((tx) => {
+    for (let i = 0; i < 0.9 * accepted; i++) write(tx, i);
+  });
+  reasons.delete('HeapNearlyFull');
+  reasons.add(`head ${store.head}`);
+  await store.close();
+}
+
 const scenarios: Record<string, () => unknown> = {
+  ...Object.fromEntries(
+    Object.entries(GROWTH).flatMap(([name, write]) => [
+      [`one body with ${name} in memory`, () => outgrowHeap(write, false)],
+      [`one body with ${name} on a folder`, () => outgrowHeap(write, true)],
+    ]),
+  ),
+  'short parts of large texts'() {
+    const Page = z.object({ url: z.string(), tags: z.array(z.string()), views: z.number() });
+    const pages = table(Page, { primaryKey: 'url' });
+    const visits = table(z.object({ url: z.string(), at: z.date() }), { primaryKey: ['url', 'at'] });
+    const all = { ...tables, pages, visits };
+    const store = createStore({ ...growing, tables: all });
+    for (let id = 0; id < 800; id++) {
+      const write = (tx: Transaction<typeof all, typeof growing.events>): void => {
+        tx.docs.insert({ id, views: 0, body: titleOf(id) });
+        tx.docs.update(id, { views: 1, body: titleOf(id) });
+        tx.pages.put({ url: titleOf(id), tags: [titleOf(-id)], views: 0 });
+        tx.visits.put({ url: titleOf(id), at: new Date(0) });
+        tx.emit('Saved', { id, views: 0, body: titleOf(id, 500) }, { stream: titleOf(id) });
+      };
+      store.transact(write, { id: titleOf(id), meta: { title: titleOf(id) } });
+    }
+  },
+  'updates beside the large text of a Zod row'() {
+    const docs = table(z.object({ id: z.number(), views: z.number(), body: z.string() }), { primaryKey: 'id' });
+    const store = createStore({ ...options, tables: { docs } });
+    for (let id = 0; id < 200; id++) store.transact((tx) => tx.docs.put(doc(id, id)));
+    for (let views = 1; views < 4000; views++) store.transact((tx) => tx.docs.update(views % 200, { views }));
+  },
   'saves without a pause': () => fillAndCompact(createStore(options)),
   'saves to memoir/core': () => fillAndCompact(createCoreStore(options)),
   async 'puts of the same text'() {
