@@ -3,6 +3,7 @@ import type { Tables } from '../codecs/definitions/table-types.js';
 import type { NamedConsumers } from '../features/consumers/named-consumers.js';
 import type { OutboxProcessor } from '../features/effects/outbox-processor.js';
 import { startEffects } from '../features/effects/start-effects.js';
+import { deleteOverdueRows } from '../features/expiry/expiry-feature.js';
 import { prepareForWrites } from '../core/store-parts.js';
 import type { StoreWriter } from '../core/store-writer.js';
 import { LoggedStore, type LoggedStoreParts } from './logged-store.js';
@@ -23,6 +24,7 @@ export function memoryStore<S extends Tables, E extends Events>(parts: FullParts
   prepareForWrites(parts);
   if (parts.settings.machine === undefined) parts.scrub.repairer = rebuildingWith(parts, writer);
   parts.scrub.start();
+  void deleteOverdueRows(parts, writer);
   const effects = effectsOfStore(parts, writer);
   return new WritableStore<S, E, false>({
     parts,
@@ -40,7 +42,6 @@ export function durableStore(
   consumers: NamedConsumers | undefined,
   isAfterCrash = false,
 ): DurableStore<Tables, Events> | SyncStore<Tables, Events> {
-  prepareForWrites(parts);
   const effects = effectsOfStore(parts, writer, isAfterCrash);
   const project: LoggedStoreParts['project'] = (...given) => followStore(parts, writer, ...given);
   const all = { parts, writer, consumers, effects, project, openFork };

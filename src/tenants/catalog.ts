@@ -66,6 +66,8 @@ export interface Catalog {
   markDeleted(name: string): Promise<boolean>;
   /** Removes a marked store, and installs its replacement, if any. Returns false if a process still has it open. */
   purge(name: string): Promise<boolean>;
+  /** Makes every store wake up as soon as a release runs whose number is above this one. */
+  leaveAll(release: number): Promise<void>;
   /** Renews the claims of this process, and finds work. One call at a time. */
   poll(request: PollRequest): Promise<PollResult>;
   /** Tells other processes to forward no more requests to this one. */

@@ -52,9 +52,8 @@ export function openStores<
  * name as `store`, and calls `use` for the receiver. A delivery can be repeated, so insert its `key` into a table in
  * the same transaction, and skip keys that the table already has.
  *
- * An `expires` that a new release has added waits until the store next opens. Visit all stores with `forEach` if that
- * is too late. `close` and `delete` wait for the callers of a store, so they hang if you await them inside `use`,
- * `forEach` or an effect of that store.
+ * If a release adds `expires` to an existing table, every store wakes up once. `close` and `delete` wait for the
+ * callers of a store, so they hang if you await them inside `use`, `forEach` or an effect of that store.
  *
  * @param options the tables, the `logs`, and other settings; see {@link StoresOptions}
  * @throws (rejects) `DefinitionInvalid`; `LogLocked` if another process has the folder open; `LogRefused`;
@@ -104,7 +103,7 @@ export async function openStores(options: object): Promise<unknown> {
     const catalog = readOnly ? readOnlyCatalog(await logs.read()) : await logs.open();
     return closeOnError(catalog, async () => {
       const releases = new ReleaseList(catalog.releases, settings.release);
-      await releases.join(settings, (recorded) => new ReleaseCheck(settings, recorded).run());
+      await releases.join(settings, catalog, (recorded) => new ReleaseCheck(settings, recorded).run());
       return new NamedStores(catalog, { ...settings, releases });
     });
   });

@@ -25,6 +25,7 @@ export function readOnlyCatalog(reader: CatalogReader): Catalog {
     has: async (name) => (await reader.find(name)) !== undefined,
     list: (after) => reader.list(after),
     create: refuse('create a store'),
+    leaveAll: refuse('wake the stores'),
     claim,
     claimDue: nothing,
     markDeleted: refuse('delete a store'),

@@ -1,11 +1,12 @@
 import {
+  addsExpiry,
   isSameRelease,
   releaseToJson,
   type DescribedRelease,
   type ListedRelease,
 } from '../codecs/schema-history/listed-release.js';
 import { ReleaseOrder } from '../features/release-order/release-order.js';
-import type { ReleaseRecords } from './catalog.js';
+import type { Catalog, ReleaseRecords } from './catalog.js';
 import { RecordedReleases, remarkText } from '../codecs/schema-history/release-records.js';
 
 /** The releases that the stores of a catalog catch up with, oldest first. @throws (rejects) `Damaged` */
@@ -46,6 +47,7 @@ export class ReleaseList {
    */
   async join(
     options: { readonly wake: boolean; readonly readOnly: boolean },
+    catalog: Pick<Catalog, 'leaveAll'>,
     checkNew: (recorded: RecordedReleases) => Promise<void>,
   ): Promise<void> {
     await this.refresh();
@@ -55,7 +57,20 @@ export class ReleaseList {
     const isUnlisted = !listed.some((one) => isSameRelease(one, own));
     if (record !== undefined && isUnlisted)
       await checkNew(new RecordedReleases(new Map(this.#texts).set(this.#next, record)));
-    await this.#add(() => this.#startRecord(options.wake));
+    await this.#add(async () => {
+      const text = this.#startRecord(options.wake);
+      // The stores are marked before the record is added, so that the next start repeats this after a crash.
+      if (text !== undefined) await this.#wakeForExpiry(catalog);
+      return text;
+    });
+  }
+
+  /** A closed store's wake-up time does not include the rows that only this release lets expire. */
+  async #wakeForExpiry(catalog: Pick<Catalog, 'leaveAll'>): Promise<void> {
+    const { listed, own } = this.order;
+    if (!addsExpiry(own, listed)) return;
+    const number = listed.findLast((one) => isSameRelease(one, own))?.number ?? this.#recorded.nextNumber;
+    await catalog.leaveAll(number - 1);
   }
 
   /** Records whether a non-empty store accepted this release. Catching up relies on it, since it checks no rows. */
@@ -81,9 +96,11 @@ export class ReleaseList {
   }
 
   /** Appends a record. @param record returns the text to add, if any. Called again if another append came first */
-  async #add(record: () => string | undefined): Promise<void> {
-    for (let text = record(); text !== undefined; text = record()) {
+  async #add(record: () => string | undefined | Promise<string | undefined>): Promise<void> {
+    for (;;) {
       const position = this.#next;
+      const text = await record();
+      if (text === undefined) return;
       await this.#records.add(position, text);
       await this.refresh();
       if (this.#texts.get(position) === text) return;

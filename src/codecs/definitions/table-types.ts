@@ -228,7 +228,8 @@ export interface TableOptions<R, P, I> {
   readonly limits?: Quota;
   /**
    * The field that holds a row's expiry time: a Date, or milliseconds since 1970. From that time on, transactions do
-   * not see the row. A row with no value in the field never expires.
+   * not see the row. A row with no value in the field never expires. Writing a time between 1970 and March 1973 is
+   * refused with `RowInvalid`, as seconds or a duration, unless the store's clock is that early too. 0 is allowed.
    *
    * An undo restores neither expired rows nor what their deletion did to other rows. With `expect`, expired rows are
    * deleted in a batch before the check, so an expectation of the head, or of a query that reads them, fails.

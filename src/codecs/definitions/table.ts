@@ -13,7 +13,7 @@ import { normalizerOf, type Normalize } from '../values/validate-and-copy.js';
 import { checkIndex, PRIMARY } from './check-index.js';
 import { checkQuota } from './check-quota.js';
 import { checkReferences } from './check-reference.js';
-import { compileIndex, type IndexDefinition } from './index-definition.js';
+import { compileIndex, type IndexDefinition, type Row } from './index-definition.js';
 import { keyTypesOf } from './key-types.js';
 import type { ReferenceDefinition } from './reference-types.js';
 import { checkField, checkKeyField, isImmutable, rowFields, type RowFields } from './row-fields.js';
@@ -35,6 +35,8 @@ export interface TableDefinition extends TableConstraints {
   readonly normalize: Normalize;
   /** Validates and copies a row for a write. The same as `normalize`, unless a Standard Schema has to run. */
   readonly validate: Normalize;
+  /** Throws if a write at the time `now` must not set this expiry time. Set only by a store that enforces `expires`. */
+  readonly checkExpiry?: ((before: Row | undefined, row: Row, now: number) => void) | undefined;
   /** Undefined for an io-ts codec. */
   readonly schema?: StandardSchema | undefined;
   readonly shape: Shape;
@@ -142,6 +144,7 @@ export function defineTable({ codec: given, schema, validate }: ReadSchema, opti
     references: checkReferences(options.references, fields, primaryKey),
     limits: checkQuota('limits', options.limits),
     expires: checkExpires(options.expires, codec, fields),
+    checkExpiry: undefined,
   };
   const result = Object.freeze({ primaryKey, indexes: Object.freeze({ ...specs }), ...(schema && { schema }) });
   definitions.set(result, definition);

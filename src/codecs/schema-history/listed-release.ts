@@ -133,6 +133,17 @@ function readDefaults(json: unknown): void {
   }
 }
 
+/** True if a release lets rows expire that the current one keeps. A table that no release has had has no rows. */
+export function addsExpiry(release: DescribedRelease, listed: readonly ListedRelease[]): boolean {
+  const current = currentIn(listed);
+  // Stores that were written before releases were listed can have any table.
+  if (current === undefined) return release.expires.length > 0;
+  const added = release.expires.filter((field) => !current.expires.includes(field));
+  const tables = release.tables.filter(({ name }) => added.some((field) => field.startsWith(`${name}.`)));
+  const names = tables.flatMap(({ name, aliases = [] }) => [name, ...aliases]);
+  return listed.some((one) => one.tables.some(({ name }) => names.includes(name)));
+}
+
 /** The most recently started release. */
 export function currentIn(listed: readonly ListedRelease[]): ListedRelease | undefined {
   return listed.findLast(({ isCurrent }) => isCurrent) ?? listed.at(-1);

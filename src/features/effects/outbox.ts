@@ -5,6 +5,10 @@ import { firstAfterRestore, recordFirstAfterRestore } from '../../log/system-cat
 import { platform } from '../../platform/platform.js';
 import { changeOf } from '../../txn/writes/row-change.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
+import { hashOf } from '../commands/plain-hash.js';
+import { isFiring } from '../timers/fire-timer.js';
+import { timerIdOf } from '../timers/timer-meta.js';
+import type { TimerRow } from '../timers/timer-row.js';
 import { effectLineage } from './environment.js';
 import type { EffectDefinition } from './effect.js';
 import type { DeliveryRow, EffectRow } from './outbox-tables.js';
@@ -14,8 +18,11 @@ import { DELIVERIES_TABLE, EFFECTS_TABLE } from '../../codecs/schema/table-roles
 /** Stands for the lineage of the log that a copy was made of. */
 const ORIGINAL = 'original';
 
-/** The batch that has an event. */
-type Origin = Pick<AnyBatch, 'offset' | 'at' | 'meta'> & { readonly id: string };
+/** The batch that has an event, and the timer that it has fired, if any. */
+interface Origin extends Pick<AnyBatch, 'offset' | 'at' | 'meta'> {
+  readonly id: string;
+  readonly timer: TimerRow | undefined;
+}
 
 /** Stores the pending deliveries of a store's effects, in the same batch as their events. */
 export class Outbox {
@@ -46,7 +53,7 @@ export class Outbox {
     let origin: Origin | undefined;
     for (const [i, event] of events.entries()) {
       for (const effect of this.#byType.get(event.type) ?? []) {
-        origin ??= originOf(tx);
+        origin ??= originOf(tx, changes);
         this.#add(tx, origin, effect, event, i + 1);
         noteRestore(tx, effect);
       }
@@ -61,7 +68,7 @@ export class Outbox {
 
   /** Stores the deliveries for those events of an earlier batch whose type is in `types`. */
   addMissed(tx: OpenTransaction, effect: string, batch: AnyBatch, types: ReadonlySet<string>): void {
-    const origin = originOf(batch);
+    const origin = originOf(batch, batch.changes);
     for (const [i, event] of batch.events.entries())
       if (types.has(event.type)) this.#add(tx, origin, effect, event, i + 1);
   }
@@ -95,13 +102,17 @@ export class Outbox {
     rows.insert({ name: effect, lineage, runner: this.process } satisfies EffectRow);
   }
 
-  #add(tx: OpenTransaction, { id, offset, at, meta }: Origin, effect: string, event: AnyEvent, place: number): void {
+  #add(tx: OpenTransaction, origin: Origin, effect: string, event: AnyEvent, place: number): void {
+    const { id, offset, at, meta, timer } = origin;
     this.register(tx, effect);
     const version = this.events.get(event.type)!.migrations.length + 1;
     const prefix = this.store === undefined ? '' : `${encodeURIComponent(this.store)}:`;
-    const key = prefix + deliveryKey(effect, id, at, place);
+    const deliveries = tx.writer(DELIVERIES_TABLE);
+    let key = timer && tx.rulesVersion >= 2 ? prefix + firingKey(effect, timer, event, place) : undefined;
+    // The key is taken if an undo has brought back a timer whose delivery still waits.
+    if (key === undefined || deliveries.has(key)) key = prefix + deliveryKey(effect, id, at, place);
     const row = { key, effect, offset, place, at, meta, version, parked: undefined, ...event };
-    tx.writer(DELIVERIES_TABLE).insert(row satisfies Record<keyof DeliveryRow, unknown>);
+    deliveries.insert(row satisfies Record<keyof DeliveryRow, unknown>);
   }
 }
 
@@ -114,9 +125,12 @@ function noteRestore(tx: OpenTransaction, effect: string): void {
   if (firstAfterRestore(tx.storedSequences, pause) === undefined) recordFirstAfterRestore(tx, pause);
 }
 
-function originOf({ id, offset, at, meta }: Pick<AnyBatch, keyof Origin>): Origin {
+function originOf(batch: Pick<AnyBatch, 'id' | 'offset' | 'at' | 'meta'>, changes: readonly AnyChange[]): Origin {
+  const { id, offset, at, meta } = batch;
+  const firing = meta['timer'] === undefined ? undefined : changes.find((change) => isFiring(batch, change));
+  const timer = firing?.before as TimerRow | undefined;
   // Generate an id if the batch has none, as is usual in an in-memory store.
-  return { id: id ?? platform.lineage(), offset, at, meta: withoutRecording(meta) };
+  return { id: id ?? platform.lineage(), offset, at, meta: withoutRecording(meta), timer };
 }
 
 /**
@@ -125,6 +139,16 @@ function originOf({ id, offset, at, meta }: Pick<AnyBatch, keyof Origin>): Origi
  */
 function deliveryKey(effect: string, id: string, at: number, place: number): string {
   return `${encodeURIComponent(effect)}:${at}:${place}:${inHeader(id)}`;
+}
+
+/**
+ * The key of a delivery that a timer causes. It omits the batch, because the timer can fire again after a restore. Its
+ * command may then emit another event in the same place, so the key has a digest of the event. That has only 16 bits,
+ * so that it cannot confirm a guess of erased data.
+ */
+function firingKey(effect: string, timer: TimerRow, { type, stream, data }: AnyEvent, place: number): string {
+  const id = timerIdOf(timer.meta) ?? `${timer.offset}.${timer.serial}`;
+  return deliveryKey(effect, `timer.${id}.${hashOf([type, stream, data]) >>> 16}`, timer.at, place);
 }
 
 /** Percent-encodes a text only if it is unsafe in an HTTP header, so that people and erasures can search the rest. */

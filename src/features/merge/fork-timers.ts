@@ -1,8 +1,10 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
-import { TIMER_KEY, TIMERS_ROLE } from '../../codecs/schema/table-roles.js';
+import { TIMER_KEY } from '../../codecs/schema/table-roles.js';
+import type { Meta } from '../../log/batch.js';
 import { withNextSerial } from '../../log/system-catalog/timers.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
+import { differsLocally, withTimerId } from '../timers/timer-meta.js';
 import type { TheirChange } from './merge-changes.js';
 import { changedFields, withFields } from './merge-fields.js';
 
@@ -16,7 +18,7 @@ export function renumberTimers(tx: OpenTransaction, changes: readonly TheirChang
   for (const change of changes.filter(changesTimer).sort((a, b) => serialOf(a) - serialOf(b))) {
     const { after } = change;
     if (after === undefined) renumbered.push(change);
-    else withNextSerial(tx, (serial) => renumbered.push(renumber(change, after, tx.offset, serial)));
+    else withNextSerial(tx, (serial) => renumbered.push(renumber(tx, change, after, serial)));
   }
   return renumbered;
 }
@@ -39,15 +41,12 @@ export function timerCommandsError(): MemoirError {
 
 /** False for a timer that a replay has set again as it was. */
 export function changesTimer({ before, after }: TheirChange): boolean {
-  return !before || !after || changedFields(before, after).some((field) => !TIMERS_ROLE.localFields.includes(field));
+  return !before || !after || changedFields(before, after).some((field) => !differsLocally(field, before, after));
 }
 
-function renumber(change: TheirChange, timer: Row, offset: number, serial: number): TheirChange {
+function renumber(tx: OpenTransaction, change: TheirChange, timer: Row, serial: number): TheirChange {
   const needsKey = change.before === undefined && GENERATED_KEY.test(change.key as string);
   const key = needsKey ? `memoir.${serial}` : change.key;
-  return {
-    ...change,
-    key,
-    after: withFields(timer, [TIMER_KEY, ...TIMERS_ROLE.localFields], { [TIMER_KEY]: key, offset, serial }),
-  };
+  const local = { [TIMER_KEY]: key, offset: tx.offset, serial, meta: withTimerId(tx, timer['meta'] as Meta, serial) };
+  return { ...change, key, after: withFields(timer, Object.keys(local), local) };
 }

@@ -2,10 +2,8 @@ import { toMemoirError } from '../../codecs/bytes/value-error.js';
 import { copyPlain, isPlainObject } from '../../codecs/values/plain-data.js';
 import type { Meta } from '../../log/batch.js';
 import { checkOptions, MemoirError, show, showOutline } from '../../platform/errors.js';
+import { isInSeconds, MILLISECONDS } from '../expiry/seconds.js';
 import type { ScheduleOptions } from './timer-types.js';
-
-/** March 1973 in milliseconds, and the year 5138 in seconds. */
-const EARLIEST_TIME = 1e11;
 
 /** Checks the options of `schedule`, except `stream`, and copies them. @throws `OptionInvalid`, `MetaInvalid` */
 export function checkSchedule(options: unknown): ScheduleOptions & { readonly at: number; readonly meta: Meta } {
@@ -19,10 +17,9 @@ export function checkSchedule(options: unknown): ScheduleOptions & { readonly at
   return { at, key, stream, meta: copyMeta(meta), repeat };
 }
 
-/** Refuses a time in seconds, and a duration. 0 and below are due at once in any unit. @throws `OptionInvalid` */
+/** Refuses a time in seconds, and a duration. @throws `OptionInvalid` */
 export function checkMilliseconds(at: number, now: number): void {
-  if (at <= 0 || at >= EARLIEST_TIME || now < EARLIEST_TIME) return;
-  throw invalid('at', 'milliseconds since 1970, such as `seconds * 1000` or `tx.at + delay`', at);
+  if (isInSeconds(at, now)) throw invalid('at', MILLISECONDS, at);
 }
 
 /** @throws `OptionInvalid` */

@@ -17,8 +17,8 @@ import type { EventDefinitions } from '../events/emitted-events.js';
 import { storedEvent } from '../events/stored-event.js';
 import { eventsOf } from '../events/transaction-events.js';
 import { nameOf } from './check-command.js';
-import { scheduledMeta } from './overdue-run.js';
 import { inputOfTimer, type TimerCommands } from './run-command.js';
+import { scheduledMeta, timerIdOf, withTimerId } from './timer-meta.js';
 import { commandOfTimer, typeOfCommand, type TimerRow } from './timer-row.js';
 
 /** The most characters of an error that a parked timer stores. */
@@ -32,7 +32,7 @@ export function firingMeta(row: TimerRow): Meta {
 }
 
 /** True for the change by which a batch has fired a timer. */
-export function isFiring({ meta }: AnyBatch, change: AnyChange): boolean {
+export function isFiring({ meta }: Pick<AnyBatch, 'meta'>, change: AnyChange): boolean {
   const timer = meta['timer'] as Meta | undefined;
   const isNamed = timer?.['key'] === change.key && timer?.['at'] === change.before?.['at'];
   return isNamed && systemTableOfChange(change)?.name === TIMERS_TABLE;
@@ -67,8 +67,10 @@ export function fireTimer(
   // The timer takes the first name of its command, so that a later release can remove an old name.
   const command = name === undefined ? undefined : commands.get(name);
   const type = command === undefined ? row.type : typeOfCommand(nameOf(commands, command));
-  const moved = { at: next, type, meta: scheduledMeta(row.meta) };
-  withNextSerial(tx, (serial) => timers.update(row.timerKey, { ...moved, serial }));
+  withNextSerial(tx, (serial) => {
+    const meta = withTimerId(tx, scheduledMeta(row.meta), serial, timerIdOf(row.meta));
+    timers.update(row.timerKey, { at: next, type, meta, serial });
+  });
 }
 
 /** Throws if this release lacks the event type, the command or its version, or if the data do not fit. */

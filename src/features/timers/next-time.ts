@@ -1,7 +1,7 @@
 import { MemoirError, show } from '../../platform/errors.js';
 import { ignoreRejection, isThenable } from '../../platform/async/promises.js';
 import { toTime } from './check-schedule.js';
-import { scheduledNext } from './overdue-run.js';
+import { scheduledNext } from './timer-meta.js';
 import { timerOf, type TimerRow } from './timer-row.js';
 import type { NextTime } from './timer-types.js';
 

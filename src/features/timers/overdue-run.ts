@@ -1,27 +1,24 @@
-// A program reschedules its repeating jobs at each start, when a run may be overdue. The timer then keeps its overdue
-// time, so that the run is not lost. The newly requested time is saved in its `meta`, and applies after that run.
+// A program reschedules its repeating jobs at each start, which must neither lose a run nor add one. So the timer keeps
+// its due time if that run is overdue, or if the requested time has passed. The request applies after that run.
 
-import { isPlainObject } from '../../codecs/values/plain-data.js';
-import type { Meta } from '../../log/batch.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
+import { withScheduledNext } from './timer-meta.js';
 import type { Timer } from './timer-types.js';
-
-/** A property of `meta.timer`. The batch that fires a timer replaces that object, in every version of memoir. */
-const NEXT = 'memoir.next';
 
 type Scheduled = Pick<Timer, 'at' | 'type' | 'repeat' | 'meta'>;
 type Stored = Scheduled & { readonly timerKey: string };
 
 /**
- * The timer to store in place of `old`, which has the same key. Preserves an overdue run of a repeating job.
+ * The timer to store in place of `old`, which has the same key. Preserves the next run of a repeating job.
  *
  * @throws `OptionInvalid` if it postpones the job. With `at: tx.at + DAY` at each start, daily deploys never run it
  */
 export function withOverdueRun<T extends Scheduled>(tx: OpenTransaction, timer: T, old: Stored | undefined): T {
   const bothRepeat = old?.repeat !== undefined && timer.repeat !== undefined;
-  if (!bothRepeat || timer.at <= tx.at || tx.rules.version < 1) return timer;
-  if (old.at <= tx.at) return { ...timer, at: old.at, meta: { ...timer.meta, timer: { [NEXT]: timer.at } } };
+  if (!bothRepeat || tx.rules.version < 1) return timer;
+  if (timer.at <= tx.at) return tx.rules.version >= 2 ? withoutExtraRun(timer, old, tx.at) : timer;
+  if (old.at <= tx.at) return { ...timer, at: old.at, meta: withScheduledNext(timer.meta, timer.at) };
   if (timer.at <= old.at || timer.repeat !== old.repeat || timer.type !== old.type) return timer;
   const message =
     `scheduling the repeating timer ${show(old.timerKey)} again would postpone its next run. Schedule it only if ` +
@@ -29,13 +26,14 @@ export function withOverdueRun<T extends Scheduled>(tx: OpenTransaction, timer: 
   throw new MemoirError('OptionInvalid', message, { path: 'at', event: old.type, key: [old.timerKey] });
 }
 
-/** The next due time that is saved in the `meta` of a timer with an overdue run; otherwise undefined. */
-export function scheduledNext({ timer }: Meta): number | undefined {
-  return isPlainObject(timer) ? (timer[NEXT] as number | undefined) : undefined;
-}
-
-/** The `meta` of a timer as it was scheduled. */
-export function scheduledMeta(meta: Meta): Meta {
-  const { timer: _, ...scheduled } = meta;
-  return scheduledNext(meta) === undefined ? meta : scheduled;
+/** For a requested time that has passed. Later runs follow its intervals, from the one that shifts the job least. */
+function withoutExtraRun<T extends Scheduled>(timer: T, old: Stored, now: number): T {
+  const { repeat } = timer;
+  if (repeat !== old.repeat) return timer;
+  if (typeof repeat !== 'number') return { ...timer, at: old.at };
+  // A run leaves at most one and a half intervals until the next. A job that waits longer has not just run.
+  if (old.at - now > 1.5 * repeat) return timer;
+  const usual = old.at + repeat;
+  const next = timer.at + Math.round((usual - timer.at) / repeat) * repeat;
+  return { ...timer, at: old.at, meta: next === usual ? timer.meta : withScheduledNext(timer.meta, next) };
 }

@@ -1,7 +1,7 @@
 import { nameOfId, numberedId } from '../../codecs/schema-history/schema-history.js';
 import { cloneData } from '../../codecs/values/plain-data.js';
 import type { StoredRecording } from '../recorded-commands/stored-record.js';
-import { scheduledMeta } from './overdue-run.js';
+import { scheduledMeta } from './timer-meta.js';
 import type { Timer } from './timer-types.js';
 
 /** A timer as its table has it. */

@@ -15,6 +15,7 @@ import { EmittingTransaction, eventsOf } from '../events/transaction-events.js';
 import { checkTimerCommand } from './check-command.js';
 import { checkMilliseconds, checkSchedule, checkTimerKey } from './check-schedule.js';
 import { withOverdueRun } from './overdue-run.js';
+import { timerIdOf, withTimerId } from './timer-meta.js';
 import type { TimerRow } from './timer-row.js';
 import { timerTableIn } from './timer-table.js';
 import { platform } from '../../platform/platform.js';
@@ -145,9 +146,11 @@ function putTimer(tx: OpenTransaction, table: TimerTable, timer: NewTimer): void
     const timerKey = timer.timerKey === undefined ? freeKey(table, serial) : storedKey(tx, table, timer.timerKey);
     const replaced = table.get(timerKey) as TimerRow | undefined;
     const kept = withOverdueRun(tx, timer, replaced);
+    // A timer that keeps its due time keeps its id, since a program may schedule it again after a restore.
+    const meta = withTimerId(tx, kept.meta, serial, replaced?.at === kept.at ? timerIdOf(replaced.meta) : undefined);
     // Delete first: `put` would copy the old event's fields that only another release defines to the new event.
     if (replaced !== undefined && unknownFieldsOf(replaced) !== undefined) table.delete(timerKey);
-    table.put({ ...kept, timerKey, offset: tx.offset, serial });
+    table.put({ ...kept, meta, timerKey, offset: tx.offset, serial });
   });
 }
 

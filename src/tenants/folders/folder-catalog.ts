@@ -146,6 +146,14 @@ export class FolderCatalog implements Catalog {
     return this.#exclusive(name, async () => !this.#deleted.has(name) || this.#purge(name));
   }
 
+  async leaveAll(release: number): Promise<void> {
+    try {
+      await this.#leftFiles.setAll(await Array.fromAsync(this.list('')), release);
+    } catch (error) {
+      throw toMemoirError(error, `cannot mark the stores in ${this.#options.root} for a new release`);
+    }
+  }
+
   async poll({ time, limit, release = 0 }: PollRequest): Promise<PollResult> {
     await this.#lock.assertHeld();
     for (const name of this.#leftFiles.due(release - 1).slice(0, limit)) await this.#makeDue(name);

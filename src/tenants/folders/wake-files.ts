@@ -41,6 +41,16 @@ export class WakeFiles {
 
   /** Sets a wake-up time. Syncs only if it moves earlier: losing a postponement just wakes the store too soon. */
   async set(name: string, at: number): Promise<void> {
+    await this.#set(name, at, true);
+  }
+
+  /** Gives these stores a time, unless they have an earlier one. Syncs once for all. */
+  async setAll(names: readonly string[], at: number): Promise<void> {
+    for (const name of names) await this.#set(name, Math.min(at, this.get(name)), false);
+    await this.#disk.syncDir(this.#dir);
+  }
+
+  async #set(name: string, at: number, maySync: boolean): Promise<void> {
     const time = at > Number.MAX_SAFE_INTEGER ? Infinity : Math.max(0, Math.floor(at));
     const before = this.get(name);
     if (time === before) return;
@@ -49,7 +59,7 @@ export class WakeFiles {
     if (time === Infinity) await removeIfExists(this.#disk, from);
     else if (before === Infinity || !(await renameIfExists(this.#disk, from, to)))
       await writeFile(to, '', { mode: FILE_MODE });
-    if (time < before) await this.#disk.syncDir(this.#dir);
+    if (maySync && time < before) await this.#disk.syncDir(this.#dir);
     if (time === Infinity) this.#times.delete(name);
     else this.#times.set(name, time);
   }

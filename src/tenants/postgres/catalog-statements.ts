@@ -62,6 +62,12 @@ export function catalogStatements(tables: CatalogTables) {
     /** $3 is the result of `leftPrefix`. */
     leave: `insert into ${tables.values} (log, name, value) select $1 || '/left', $3 || $2, ''
       where ${SYNC_COMMIT} on conflict do nothing`,
+    /** Like `leave`, for a page of the stores after $2. Returns the last name, or null at the end. */
+    leavePage: `with page as (
+        select name from ${stores} where fleet = $1 and name > $2 and not is_deleted order by name limit 10000),
+      marked as (insert into ${tables.values} (log, name, value) select $1 || '/left', $3 || name, '' from page
+        where ${SYNC_COMMIT} on conflict do nothing)
+      select max(name) from page`,
     /**
      * Makes the stores that older releases left due; an open store, once it closes. $2 is the result of `leftPrefix`.
      */

@@ -130,6 +130,12 @@ export class PostgresCatalog implements Catalog {
     return true;
   }
 
+  async leaveAll(release: number): Promise<void> {
+    let last: string | undefined = '';
+    while (last !== undefined)
+      last = (await this.#query(this.#sql.leavePage, last, leftPrefix(release)))[0]?.[0] ?? undefined;
+  }
+
   async poll(request: PollRequest): Promise<PollResult> {
     const { hasRoom, time, limit, guestIn, release = 0 } = request;
     this.#lease.hasRoom = hasRoom && limit > 0;

@@ -84,7 +84,7 @@ describe.each(kinds)('a closed store in %s wakes up when the newer release is ba
     await deploy(
       withExpiry(),
       ['a'],
-      write((tx) => tx['sessions']!.insert({ id: 's', until: 1 })),
+      write((tx) => tx['sessions']!.insert({ id: 's', until: 0 })),
     );
     await start(newer);
     const reader = await start({ ...newer, readOnly: true });
@@ -102,6 +102,37 @@ describe.each(kinds)('a closed store in %s wakes up when the newer release is ba
     expect(sent).toEqual([]);
     await start(newer);
     await until(() => expect(sent).toEqual(['Due a']));
+  });
+});
+
+describe.each(kinds)('the closed stores in %s', (_kind, newLogs) => {
+  const sessions = (options = {}) => rowsWith({ until: z.number() }, options);
+  const keeping = { tables: { sessions: sessions() } };
+  const expiring = { tables: { sessions: sessions({ expires: 'until' }) } };
+  const logIn = write((tx) => tx['sessions']!.insert({ id: 's', until: Date.now() - HOUR }));
+
+  it.each([
+    ['a release adds `expires`', [], expiring],
+    ['a release adds it to a renamed table', [], { tables: { logins: sessions({ expires: 'until', aliases: ['sessions'] }) } }],
+    ['a rollback brings it back', [expiring], expiring],
+  ])('wake up once if %s', async (_, earlier, release) => {
+    const { deploy, start } = deployer(newLogs());
+    for (const one of earlier) await deploy(one);
+    await deploy(keeping, ['a', 'b'], logIn);
+    const teams = await start(release);
+    const reader = await start({ ...release, readOnly: true });
+    const rows = rowsOf(Object.keys(release.tables)[0]!);
+    for (const name of ['a', 'b']) await until(async () => expect(await reader.use(name, rows)).toEqual([]));
+    await reader.close();
+    await teams.close();
+    expect(await openedAfterPolls(await start(release))).toBe(0);
+  });
+
+  it('stay closed if only a new table has `expires`', async () => {
+    const { deploy, start } = deployer(newLogs());
+    await deploy(keeping, ['a'], logIn);
+    const teams = await start({ tables: { ...keeping.tables, locks: sessions({ expires: 'until' }) } });
+    expect(await openedAfterPolls(teams)).toBe(0);
   });
 });
 

@@ -4,6 +4,7 @@ import { getOwn, isPlainObject } from '../../../codecs/values/plain-data.js';
 import { systemTableOfRow } from '../../../codecs/schema/table-roles.js';
 import type { AnyConflict } from '../../../features/merge/conflicts.js';
 import type { RecordedOutcome } from '../../../features/recorded-commands/recorded-command.js';
+import { differsLocally } from '../../../features/timers/timer-meta.js';
 import { tupleOf, type AnyChange, type AnyEvent } from '../../../log/batch.js';
 import { rowId } from '../../../log/streams/net-changes.js';
 import { invertChange } from '../../../engine/tables/diff.js';
@@ -67,10 +68,10 @@ export class Comparison {
 
   differentFields(name: string, a: Row, b: Row): readonly string[] {
     if (this.#ignored.has(name)) return [];
-    const local = systemTableOfRow(name, a)?.role.localFields ?? [];
+    const isTimer = systemTableOfRow(name, a)?.role.owner === 'timers';
     return Object.keys({ ...a, ...b })
       .filter((field) => !equalPlain(getOwn(a, field), getOwn(b, field)))
-      .filter((field) => !local.includes(field) && !this.#ignored.has(`${name}.${field}`));
+      .filter((field) => !(isTimer && differsLocally(field, a, b)) && !this.#ignored.has(`${name}.${field}`));
   }
 }
 

@@ -55,6 +55,15 @@ export const timers = feature({
       const isOverdue = old?.repeat !== undefined && old.at <= draft.at;
       const isPostponed = old?.repeat !== undefined && old.repeat === timer.repeat && timer.at > old.at;
       if (isPostponed && !isOverdue) throw new Refusal('OptionInvalid');
+      const { repeat } = timer;
+      if (repeat !== undefined && old?.repeat === repeat && timer.at <= draft.at) {
+        if (typeof repeat !== 'number') return draft.setTimer(timer.key, { ...timer, at: old.at });
+        let scheduledAt = timer.at;
+        while (scheduledAt <= old.at + repeat / 2) scheduledAt += repeat;
+        while (scheduledAt > old.at + 1.5 * repeat) scheduledAt -= repeat;
+        const isRunning = old.at - draft.at <= 1.5 * repeat;
+        return draft.setTimer(timer.key, isRunning ? { ...timer, at: old.at, scheduledAt } : timer);
+      }
       const keepsRun = isOverdue && timer.repeat !== undefined && timer.at > draft.at;
       draft.setTimer(timer.key, keepsRun ? { ...timer, at: old.at, scheduledAt: timer.at } : timer);
     }

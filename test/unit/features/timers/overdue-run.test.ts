@@ -103,6 +103,75 @@ describe('a repeating timer that is scheduled again before it is due', () => {
   });
 });
 
+describe('a repeating timer that is scheduled again for a past time', () => {
+  const HOUR = 3_600_000;
+  const DAY = 24 * HOUR;
+
+  /** A store whose program starts at these hours, and fires its timers every hour. Returns the hours of the runs. */
+  async function runsOf(starts: readonly number[], optionsAt: (now: number) => ScheduleOptions, rules: object = {}) {
+    const { clock, manual } = reminders();
+    const nightly = (after: Date) => midnight(after.getTime()) + DAY;
+    using store = createStore({ ...manual, repeats: { nightly }, ...rules });
+    const runs: number[] = [];
+    for (let hour = 0; hour < 72; hour++) {
+      clock.now = hour * HOUR;
+      if (starts.includes(hour))
+        store.transact((tx) => schedule(tx, 'Reminded', { text: '' }, { key: 'job', ...optionsAt(tx.at) }));
+      if ((await store.fireTimers()).fired > 0) runs.push(hour);
+    }
+    return runs;
+  }
+  const midnight = (now: number) => now - (now % DAY);
+  const daily = (now: number) => ({ at: midnight(now), repeat: DAY });
+
+  it.each([
+    ["today's midnight", daily],
+    ['a fixed date', () => ({ at: 0, repeat: DAY })],
+    ['a function in `repeats`', (now: number) => ({ at: now, repeat: 'nightly' })],
+  ])('runs once a day with %s', async (_, optionsAt) => {
+    expect(await runsOf([9, 11, 15, 24, 30, 47], optionsAt)).toEqual([9, 24, 48]);
+  });
+
+  it('runs once a day with `tx.at`, however often the program starts', async () => {
+    const everyHour = Array.from({ length: 63 }, (_, i) => 9 + i);
+    expect(await runsOf(everyHour, (at) => ({ at, repeat: DAY }))).toEqual([9, 33, 57]);
+  });
+
+  it.each([
+    [3, [9, 24, 51]],
+    [-2, [9, 24, 46, 70]],
+  ])('moves by %i hours after its next run', async (hours, runs) => {
+    const optionsAt = (now: number) => ({ at: now === 9 * HOUR ? 0 : hours * HOUR, repeat: DAY });
+    expect(await runsOf([9, 11], optionsAt)).toEqual(runs);
+  });
+
+  it('keeps the time of an overdue run, and takes the new event', async () => {
+    const { store, set, job } = overdue();
+    set('new', { at: 0, repeat: 1000, meta: { by: 'ada' } });
+    expect([job()?.at, job()?.meta]).toEqual([2000, { by: 'ada' }]);
+    await store.fireTimers();
+    expect([textsOf(store), job()?.at]).toEqual([['new'], 3000]);
+  });
+
+  it('is due immediately after unschedule, with another `repeat` or none, and if it waited for many intervals', () => {
+    const dueAt = (at: number, repeat: number | undefined, isCancelled = false) => {
+      const { store, set, job } = overdue();
+      store.transact((tx) => unschedule(tx, 'job'));
+      set('old', { at, repeat: 1000 });
+      if (isCancelled) store.transact((tx) => unschedule(tx, 'job'));
+      set('new', { at: 2050, repeat });
+      return job()?.at;
+    };
+    expect([dueAt(3000, 1000, true), dueAt(3000, 10), dueAt(3000, undefined), dueAt(9000, 1000)]).toEqual([
+      2050, 2050, 2050, 2050,
+    ]);
+  });
+
+  it('runs at each start in an entry of 0.13', async () => {
+    expect(await runsOf([9, 11], daily, olderRules({ version: 1 }))).toEqual([9, 11, 24, 48]);
+  });
+});
+
 describe('the time of a timer', () => {
   const NOW = Date.UTC(2027, 0, 1);
   function setAt(at: number | Date, options: object = {}) {

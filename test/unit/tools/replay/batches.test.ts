@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, projection, schedule, table, upgrade } from '../../../../src/entries/index.js';
+import { createStore, effects, projection, schedule, table, upgrade } from '../../../../src/entries/index.js';
 import { replay } from '../../../../src/entries/replay.js';
 import { command, commands, events, recordedShop, tables } from '../../../support/servers/recorded-shop.js';
 import { doubling, replayed, withDeposits } from '../../../support/servers/replayed-shop.js';
@@ -47,6 +47,18 @@ describe('replayed batches that are not commands', () => {
     const fired = batches.flatMap((batch) => batch.events.map(({ data }) => data));
     expect(fired).toEqual([{ text: 'twice' }, { text: 'same' }, { text: 'new' }]);
     expect(report.rows).toMatchObject([{ kind: 'insert', after: { data: { text: 'extra' } } }]);
+  });
+
+  it('fire timers that have other ids in the fork, which is no difference', async () => {
+    const mails = effects({ name: 'mails', events, on: { Reminded() {} } });
+    const { store, send, wait } = recordedShop({ effects: [mails] });
+    await send('remind', 'fired');
+    await wait(100);
+    await store.effects.idle();
+    await send('remind', 'waiting');
+    using onto = await store.fork({ at: 0, tables, events, effects: [] } as never);
+    expect(await replay(store, { onto, commands } as never)).toMatchObject({ differences: [], rows: [] });
+    expect(await store.merge(onto, { dryRun: true })).toMatchObject({ changes: [] });
   });
 
   it('do not delete a row that expires later in the fork', async () => {
