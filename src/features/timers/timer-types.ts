@@ -3,7 +3,7 @@ import type { Meta } from '../../log/batch.js';
 /** Options of `schedule`. */
 export interface ScheduleOptions {
   /**
-   * When the timer is due: a Date, or milliseconds since 1970. A time in the past is due at once, unless the key already
+   * When the timer is due: a Date, or milliseconds since 1970. A time in the past is due at once, unless the key
    * has a timer with the same `repeat`. One between 1970 and March 1973 is refused as seconds or a duration, unless the
    * store's clock is that early too.
    */

@@ -113,7 +113,11 @@ describe.each(kinds)('the closed stores in %s', (_kind, newLogs) => {
 
   it.each([
     ['a release adds `expires`', [], expiring],
-    ['a release adds it to a renamed table', [], { tables: { logins: sessions({ expires: 'until', aliases: ['sessions'] }) } }],
+    [
+      'a release adds it to a renamed table',
+      [],
+      { tables: { logins: sessions({ expires: 'until', aliases: ['sessions'] }) } },
+    ],
     ['a rollback brings it back', [expiring], expiring],
   ])('wake up once if %s', async (_, earlier, release) => {
     const { deploy, start } = deployer(newLogs());

@@ -58,7 +58,7 @@ describe('replayed batches that are not commands', () => {
     await send('remind', 'waiting');
     using onto = await store.fork({ at: 0, tables, events, effects: [] } as never);
     expect(await replay(store, { onto, commands } as never)).toMatchObject({ differences: [], rows: [] });
-    expect(await store.merge(onto, { dryRun: true })).toMatchObject({ changes: [] });
+    expect(await store.merge(onto, { dryRun: true, events: false })).toMatchObject({ violations: [] });
   });
 
   it('do not delete a row that expires later in the fork', async () => {
