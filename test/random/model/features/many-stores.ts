@@ -28,11 +28,13 @@ export const manyStores = feature({
     async function sleep(minutes: number): Promise<void> {
       world.time += minutes * MINUTE;
       if (dueWork().length === 0 || isStuck()) return;
-      const store = await tenants.woken();
-      store
-        .changes({ from: model.head + 1, erasures: 'handled' })
-        .subscribe((batch) => transactions.appended.set(batch.offset, batch));
+      const store = await tenants.woken(async (opened) => {
+        for (let offset = model.head + 1; offset <= opened.head; offset++)
+          transactions.appended.set(offset, await opened.batch(offset));
+        opened.changes({ erasures: 'handled' }).subscribe((batch) => transactions.appended.set(batch.offset, batch));
+      });
       await tenants.evicted();
+      await store.close();
       transactions.adoptUpTo(store.head);
       expectMatch('what is due in a store that has closed again', dueWork(), []);
       for (const part of world.parts) part.onSlept?.();

@@ -1,8 +1,11 @@
 import { join } from 'node:path';
 
+import { vi } from 'vitest';
+
 import { fileLogs, openStores, type StoreHold, type Stores } from '../../../../src/entries/stores.js';
 import { CatalogPoller } from '../../../../src/tenants/catalog-poller.js';
 import { HOSTING, type Hosting } from '../../../../src/tenants/hosting.js';
+import { ResidentStore } from '../../../../src/tenants/resident-store.js';
 import { until } from './outcome.js';
 import type { Store } from './store-types.js';
 import type { Timers } from './timers.js';
@@ -54,14 +57,27 @@ export class Tenants {
     await (this.keepsRunning ? this.evicted() : this.stop());
   }
 
-  /** Waits until the store has opened by itself. Its alarms have not gone off yet. */
-  async woken(): Promise<Store> {
+  /**
+   * Waits until the store has opened by itself. Its alarms have not gone off yet.
+   *
+   * @param onOpened runs before the store can close, which it does immediately if its opening has done all the work
+   */
+  async woken(onOpened: (store: Store) => Promise<void>): Promise<Store> {
     await this.#start();
+    const open = ResidentStore.open.bind(ResidentStore);
+    let store: Store | undefined;
+    using _ = vi.spyOn(ResidentStore, 'open').mockImplementation(async (name, ...rest) => {
+      const resident = await open(name, ...rest);
+      if (name !== NAME) return resident;
+      await onOpened(resident.store as unknown as Store);
+      store = resident.store as unknown as Store;
+      return resident;
+    });
     await until('a closed store wakes up', () => {
       this.#world.timers.fire(CatalogPoller);
-      return this.#resident !== undefined;
+      return store !== undefined;
     });
-    return this.#resident!;
+    return store!;
   }
 
   /** Lets the store do what is due, and waits until it has closed. */
