@@ -6,6 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { runs } from '../../test/support/setup/runs.js';
 import { columnsOf } from '../src/csv/columns.js';
 import { csvOf, headerOf, markRow } from '../src/csv/csv-text.js';
+import { findHeader } from '../src/import/csv-header.js';
 import { parseSchema } from '../src/data/schema.js';
 import { CHUNK_BYTES, readRows } from './support/read-file.js';
 
@@ -87,6 +88,49 @@ it('refuses a second header in a file that begins as an export does', async () =
   const header = headerOf(columnsOf(people));
   expect(await read(`${header}1,Ada,York\r\n${header}`)).toEqual(['1|Ada|York', refused('3 is a second header')]);
   await expect(read(`${header}id,city,name\r\n`)).rejects.toThrow('line 2 is a second header, with other columns');
+});
+
+describe('in a file with tabs', () => {
+  const tsvOf = (names: readonly string[]) => `id\tname\n${names.map((name, i) => `${i}\t${name}\n`).join('')}`;
+  const namesIn = async (text: string, ...options: readonly string[]) =>
+    (await readRows(people, text, ...options)).map((found) => found.problem ?? found.row['name']);
+
+  it.each([
+    [['"Weird Al" Live', 'Plain']],
+    [['"A title that was cut', 'Plain']],
+    [['Blue Monday 12"', 'say ""hi""', 'a "b"']],
+    [['"Cut', 'a 12" single', 'Blue Monday 12"']],
+  ])('a quote is data: %j', async (names) => {
+    expect(await namesIn(tsvOf(names))).toEqual(names);
+  });
+
+  it.each([
+    [['"Heroes"'], ['Heroes']],
+    [['"12"" single"'], ['12" single']],
+    [['"Cut', 'Plain', 'Blue Monday 12"'], ['Cut\n1\tPlain\n2\tBlue Monday 12']],
+  ])('a cell that could be quoted needs --quotes: %j', async (names, unquoted) => {
+    await expect(namesIn(tsvOf(names))).rejects.toThrow(/in line 2, .*--quotes csv.*--quotes data/);
+    expect(await namesIn(tsvOf(names), '--quotes', 'data')).toEqual(names);
+    expect(await namesIn(tsvOf(names), '--quotes', 'csv')).toEqual(unquoted);
+  });
+
+  it.each([
+    '"id"\t"name"\r\n"1"\t"Ada"\r\n',
+    'id\t"name\n"\r\n1\tAda\r\n',
+    '"Staff\nof March"\nid\tname\n1\tAda\n',
+  ])('a quoted header or title needs --quotes: %j', async (text) => {
+    await expect(namesIn(text)).rejects.toThrow('--quotes csv');
+    expect(await namesIn(text, '--quotes', 'csv')).toEqual(['Ada']);
+  });
+
+  it('one column is read as TSV if the name of the file says so', () => {
+    const separatorOf = (name: string) => findHeader('id\r\n"a\r\n', columnsOf(schemaOf({})), { map: new Map() }, name).separator;
+    expect(['ids.tsv', 'ids.csv'].map(separatorOf)).toEqual(['\t', ',']);
+  });
+
+  it('a title that begins with a quote hides no row', async () => {
+    expect(await namesIn(`"Best of\n${tsvOf(['a 12" single', 'Plain'])}`)).toEqual(['a 12" single', 'Plain']);
+  });
 });
 
 it('loses no row after a title of two lines, if the text searched for the header ends within quotes', async () => {

@@ -4,6 +4,7 @@ import { columnFor, type NameMap } from '../csv/column-names.js';
 import type { Column } from '../csv/columns.js';
 import { headerOf } from '../csv/csv-text.js';
 import { EXIT, Failure } from '../failure.js';
+import { areQuotesInDoubt, type Quotes } from './tsv-quotes.js';
 
 /** How the columns of a file map to the columns of a table. */
 export interface Header {
@@ -20,6 +21,7 @@ export interface Header {
 
 export interface HeaderOptions {
   readonly separator?: string | undefined;
+  readonly quotes?: Quotes | undefined;
   /** The fields of the columns, in a file without a header. */
   readonly columns?: readonly string[] | undefined;
   readonly map: NameMap;
@@ -33,8 +35,8 @@ const RECORDS_SEARCHED = 50;
  * The number of cells that each row must have. Some programs end every row with empty cells: those count if most of
  * the first rows have them.
  */
-export function rowWidth(beginning: string, { separator, skipped, columns }: Header): number {
-  const rows = recordsOf(beginning, separator, skipped + RECORDS_SEARCHED)
+export function rowWidth(beginning: string, { separator, skipped, columns }: Header, quotes?: Quotes): number {
+  const rows = recordsOf(beginning, separator, quotes, skipped + RECORDS_SEARCHED)
     .slice(skipped)
     .filter((cells) => cells.some((cell) => cell !== ''));
   const isUsual = (width: number): boolean => rows.filter(({ length }) => length === width).length > rows.length / 2;
@@ -45,15 +47,18 @@ export function rowWidth(beginning: string, { separator, skipped, columns }: Hea
 
 /** Finds the header, which may have a title above it, and with it the separator. */
 export function findHeader(beginning: string, table: readonly Column[], options: HeaderOptions, name: string): Header {
+  const usual = /\.(tsv|tab)$/i.test(name) ? '\t' : ',';
   // The header of an export is not searched for: its names can look like anything else.
-  const isDefault = options.columns === undefined && options.map.size === 0 && (options.separator ?? ',') === ',';
+  const isDefault = options.columns === undefined && options.map.size === 0 && (options.separator ?? usual) === ',';
   if (isDefault && beginning.startsWith(headerOf(table)))
     return { separator: ',', skipped: 1, columns: table, isPadded: false };
   // Excel takes the separator from a first line of this form.
   const hint = /^sep=(.)\r?\n?$/m.exec(beginning.split(/(?<=\n|\r(?!\n))/, 1)[0]!)?.[1];
-  const separators = options.separator === undefined ? (hint === undefined ? SEPARATORS : [hint]) : [options.separator];
+  const given = options.separator ?? hint;
+  // If all separators fit, as in a file with one column, the first one wins.
+  const separators = given === undefined ? [...new Set([usual, ...SEPARATORS])] : [given];
   const found = separators.flatMap((separator) => {
-    const records = recordsOf(beginning, separator);
+    const records = recordsOf(beginning, separator, options.quotes);
     return options.columns === undefined
       ? headersIn(records, separator, table, options.map)
       : [withoutHeader(options.columns, separator, table, records)];
@@ -82,21 +87,31 @@ interface Candidate extends Header {
   readonly unknown: readonly string[];
 }
 
-function recordsOf(beginning: string, separator: string, to = RECORDS_SEARCHED): readonly (readonly string[])[] {
+function recordsOf(
+  beginning: string,
+  separator: string,
+  quotes: Quotes | undefined,
+  to = RECORDS_SEARCHED,
+): readonly (readonly string[])[] {
+  const options = csvOptions(separator, quotes);
   try {
-    return parse(beginning, { ...csvOptions(separator), to });
+    const records: string[][] = parse(beginning, { ...options, to });
+    if (!areQuotesInDoubt(separator, quotes)) return records;
+    // Find a header in quotes too, so that the error about the file names `--quotes`.
+    return records.map((cells) => cells.map((cell) => cell.replace(/^"(.*)"$/, '$1')));
   } catch {
     // A quote that is not closed in this part of the file, or with this separator.
-    const complete: string[][] = parse(beginning, { ...csvOptions(separator), skip_records_with_error: true });
-    const lines: string[][] = parse(beginning, { ...csvOptions(separator), quote: null, to });
+    const complete: string[][] = parse(beginning, { ...options, skip_records_with_error: true });
+    const lines: string[][] = parse(beginning, { ...options, quote: null, to });
     return [...complete, ...lines.slice(complete.length)];
   }
 }
 
 /** How the CSV library reads any file. A title can have any cells and quotes, so those of rows are checked later. */
-export function csvOptions(separator: string) {
+export function csvOptions(separator: string, quotes: Quotes | undefined) {
   return {
     delimiter: separator,
+    quote: quotes === 'data' || areQuotesInDoubt(separator, quotes) ? null : '"',
     record_delimiter: ['\r\n', '\n', '\r'],
     relax_column_count: true,
     relax_quotes: true,

@@ -7,6 +7,7 @@ import { EXIT, Failure } from '../failure.js';
 import { csvOptions } from './csv-header.js';
 import type { InputFile } from './input-file.js';
 import { tooLong } from './input-rows.js';
+import { areQuotesInDoubt, QuotedCellSearch, type Quotes } from './tsv-quotes.js';
 
 /** A cell without quotes that begins or ends with a space. */
 class SpacedCell {
@@ -34,6 +35,7 @@ export interface CsvRecord {
 
 export interface RecordOptions {
   readonly separator: string;
+  readonly quotes: Quotes | undefined;
   readonly lengthMax: number;
   /** Whether a quote after spaces begins a cell. */
   readonly skipsSpaces: boolean;
@@ -53,7 +55,9 @@ export async function* recordsIn(
   const cast = (text: string, { quoting }: CastingContext): Cell =>
     quoting || text === text.trim() ? text : new SpacedCell(text);
   const own = { raw: true, ltrim: options.skipsSpaces, skip_records_with_error: true };
-  const parser = parse({ ...csvOptions(options.separator), ...own, ...(findsSpaces && { cast }) });
+  const common = csvOptions(options.separator, options.quotes);
+  const search = areQuotesInDoubt(options.separator, options.quotes) ? new QuotedCellSearch(file.name) : undefined;
+  const parser = parse({ ...common, ...own, ...(findsSpaces && { cast }) });
   // Problems queue up behind the records, whose lines are counted here. The library has only this one left to report.
   parser.on('skip', () => parser.push('has a quote that is never closed'));
   // The library's own limit does not count separators, and its types lack the record that it is reading.
@@ -76,8 +80,9 @@ export async function* recordsIn(
   for await (const found of parser as AsyncIterable<string | { record: readonly Cell[]; raw: string }>) {
     if (typeof found === 'string') throw invalidCsv(file, line, found);
     const { record: cells, raw } = found;
+    if (search !== undefined) for (const cell of cells) search.check(textOf(cell), line);
     const lastLine = line + lineBreaksIn(cells);
-    yield { cells, line, lastLine, hasStrayQuote: hasStrayQuote(cells, raw) };
+    yield { cells, line, lastLine, hasStrayQuote: common.quote !== null && hasStrayQuote(cells, raw) };
     line = lastLine + 1;
   }
 }

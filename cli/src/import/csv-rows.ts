@@ -10,6 +10,7 @@ import { findHeader, isTitle, rowWidth, type Header, type HeaderOptions } from '
 import { invalidCsv, recordsIn, textOf, type Cell, type CsvRecord } from './csv-records.js';
 import { beginningOf, type InputFile } from './input-file.js';
 import type { InputRow } from './input-rows.js';
+import { QuotesAmbiguous } from './tsv-quotes.js';
 
 export interface CsvStyle extends Omit<CellStyle, 'separator'>, HeaderOptions {
   /** Whether spaces at the ends of a text belong to it. */
@@ -32,7 +33,8 @@ export async function* csvRows(file: InputFile, table: TableSchema, style: CsvSt
   const columns = columnsOf(table, readingOf(style));
   const beginning = await beginningOf(file.text(), BEGINNING_LENGTH);
   const header = findHeader(beginning, columns, style, file.name);
-  const rows = rowsIn(file, header, new RowReader(header, rowWidth(beginning, header), style), columns, style);
+  const reader = new RowReader(header, rowWidth(beginning, header, style.quotes), style);
+  const rows = rowsIn(file, header, reader, columns, style);
   if (header.problem === undefined) return yield* rows;
   const needs = new Set<string>();
   try {
@@ -42,7 +44,7 @@ export async function* csvRows(file: InputFile, table: TableSchema, style: CsvSt
     }
   } catch (error) {
     // The header may be the reason why the rest is not valid CSV.
-    if (!(error instanceof Failure)) throw error;
+    if (!(error instanceof Failure) || error instanceof QuotesAmbiguous) throw error;
   }
   throw new Failure(EXIT.usage, header.problem + optionsAdvice(needs));
 }
@@ -54,7 +56,8 @@ async function* rowsIn(
   table: readonly Column[],
   style: CsvStyle,
 ): AsyncGenerator<InputRow, void> {
-  const options = { separator: header.separator, lengthMax: style.lengthMax, skipsSpaces: reader.trims };
+  const { quotes, lengthMax } = style;
+  const options = { separator: header.separator, quotes, lengthMax, skipsSpaces: reader.trims };
   let done = 0;
   // It takes the CSV library three times as long to tell which cells have quotes, and few files need to know.
   for (const hasQuotes of [false, true]) {

@@ -1,12 +1,14 @@
 import { InvalidArgumentError, Option, type Command } from 'commander';
 
 import type { Empty } from '../csv/columns.js';
+import type { Quotes } from './tsv-quotes.js';
 
 /** How to read a file, as far as it does not say so itself. */
 export interface ReadingOptions {
   readonly format?: 'csv' | 'tsv' | 'ndjson' | 'json' | 'avro';
   readonly encoding?: string;
   readonly separator?: string;
+  readonly quotes?: Quotes;
   readonly columns?: readonly string[];
   readonly map: ReadonlyMap<string, string>;
   readonly dates?: 'dmy' | 'mdy';
@@ -33,6 +35,7 @@ export function addReadingOptions(command: Command): void {
     )
     .option('--encoding <name>', 'such as windows-1252 or utf-16le; by default, UTF-8')
     .option('--separator <character>', 'what separates the columns; by default, found in the file')
+    .addOption(choice('--quotes <meaning>', 'quotes belong to the text, or enclose cells as in CSV', ['data', 'csv']))
     .option('--columns <fields>', 'the fields of the columns, in a file without a header: id,title,due', (text) =>
       text.split(','),
     )
