@@ -13,7 +13,8 @@ import type { Terminal } from '../output/terminal.js';
 
 /** Such as `queue = 'mail' and (priority >= 5 or not done = true)`. It is parsed, and never run as code. */
 const WHERE_HELP = `Conditions: FIELD = VALUE, also with != < <= > >=; FIELD contains VALUE, for text and lists;
-FIELD is null, FIELD is missing, FIELD is not missing; joined by "and", "or", "not" and parentheses.
+FIELD is null, FIELD is missing, also with "is not"; joined by "and", "or", "not" and parentheses.
+As in memoir sql, "is null" also matches a missing field and NaN.
 A field within an object is "address.city". Put text with spaces in single quotes.
 Text is case-sensitive. Compared with a time, a date such as 2026-03-01 means that whole day in UTC.`;
 

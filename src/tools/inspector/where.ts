@@ -31,9 +31,11 @@ const TOKEN = /\s*(?:'((?:[^']|'')*)'|"((?:[^"]|"")*)"|(!=|<=|>=|[=<>()])|([^\s=
  * The inspector and the command line use it as their filter. The text is never run as code.
  *
  * A comparison is a field, one of `= != < <= > >= contains`, and a value, which is parsed as the type that the field
- * has in the row. There is also `is null`, `is missing` and `is not …`. Text with spaces is in quotes, and
- * `address.city` is a field within an object. Comparisons are case-sensitive, `contains` too. Compared with a `Date`,
- * a day such as `2026-03-01` means the whole day.
+ * has in the row. Text with spaces is in quotes, and `address.city` is a field within an object. Comparisons are
+ * case-sensitive, `contains` too. Compared with a `Date`, a day such as `2026-03-01` means the whole day.
+ *
+ * As in `memoir sql`, `is null` matches null, a missing field and NaN. `is missing` matches only a missing field. Both
+ * have a form with `is not`.
  *
  * @param text the condition
  * @param options the known fields, and how to read times; see {@link WhereOptions}
@@ -138,8 +140,9 @@ class Parser {
       const isNot = this.#take('not');
       const isNull = this.#take('null');
       if (!isNull && !this.#take('missing')) throw invalid(this.#text, 'expected "null" or "missing" after "is"');
-      this.#checkAbsence(field, isNull ? 'null' : 'missing', isNot ? 'is not' : 'is');
-      const condition = onField(field, (path) => ({ kind: 'in', path, values: [isNull ? null : undefined] }));
+      if (!isNull) this.#checkAbsence(field, 'missing', isNot ? 'is not' : 'is');
+      const values = isNull ? [null, undefined, NaN] : [undefined];
+      const condition = onField(field, (path) => ({ kind: 'in', path, values }));
       return isNot ? { kind: 'not', of: condition } : condition;
     }
     const operator = OPERATORS.find((known) => this.#take(known));

@@ -69,15 +69,13 @@ describe('a filter', () => {
     const parse = (text: string) => conditionOf(text, 'UTC', (view as HasDefinitions)[DEFINITION_OF]('rows')!.shape);
 
     it.each([
-      ['assignee is null', 'assignee is never null; write "assignee is missing"'],
-      ['assignee is not null', 'write "assignee is not missing"'],
       ['assignee = null', 'null is a value only in quotes; write "assignee is missing"'],
       ['assignee = missing', 'write "assignee is missing"'],
       ['both != NULL', 'write "both is not null"'],
       ['both = missing', 'write "both is missing"'],
-      ['prio is missing', 'write "prio is null"'],
+      ['prio is missing', 'prio is never missing; write "prio is null"'],
+      ['prio is not missing', 'write "prio is not null"'],
       ['a.b is missing', 'write "a.b is null"'],
-      ['home.city is null', 'write "home.city is missing"'],
       ['work.city is missing', 'work.city always has a value'],
       ['stops.length is missing', 'stops.length always has a value'],
       ['id = null', 'id always has a value'],
@@ -89,8 +87,8 @@ describe('a filter', () => {
       const stored = { id: 'missing', prio: null, 'a.b': null, home: null, work: {}, stops: [], byName: {}, any: null };
       const missing = ['assignee', 'both', 'home.city', 'work.zip', 'stops.0', 'stops.0.city', 'byName.x', 'any.x'];
       for (const field of missing) expect(parse(`${field} is missing`)(stored), field).toBe(true);
-      for (const field of ['prio', 'a.b', 'home', 'any']) expect(parse(`${field} is null`)(stored), field).toBe(true);
-      expect(parse("id = 'missing' and id != 'null' and both is not null")(stored)).toBe(true);
+      for (const field of ['prio', 'a.b', 'home', 'any', ...missing]) expect(parse(`${field} is null`)(stored), field).toBe(true);
+      expect(parse("id = 'missing' and id != 'null' and id is not null")(stored)).toBe(true);
     });
   });
 

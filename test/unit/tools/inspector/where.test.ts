@@ -24,6 +24,13 @@ describe('parseWhere', () => {
     expect(() => parseWhere('a contains x')({ a: [1] })).toThrow('a has values such as 1');
   });
 
+  it('matches with `is null` what SQL reads as null, and with `is missing` only a missing field', () => {
+    const rows = [{ a: null }, {}, { a: NaN }, { a: 0 }, { a: '' }];
+    expect(rows.map(parseWhere('a is null'))).toEqual([true, true, true, false, false]);
+    expect(rows.map(parseWhere('a is not null'))).toEqual([false, false, false, true, true]);
+    expect(rows.map(parseWhere('a is missing'))).toEqual([false, true, false, false, false]);
+  });
+
   it('reads the elements and the length of a list', () => {
     expect(parseWhere('tags.length = 2 and tags.1 = b and tags.2 is missing')({ tags: ['a', 'b'] })).toBe(true);
   });
