@@ -121,7 +121,8 @@ import * as t from 'io-ts';
 import { createStore, table } from 'memoir';
 import { inspector } from 'memoir/inspector';
 
-const page = inspector(createStore({ tables: { tasks: table(t.strict({ id: t.string }), { primaryKey: 'id' }) } }));
+const store = createStore({ tables: { tasks: table(t.strict({ id: t.string }), { primaryKey: 'id' }) } });
+const page = inspector(store, { allow: true });
 const requireAdmin = async () => {};
 const app = fastify();
 ${blockIn('operate/inspect.md', 'Fastify', 'js')}

@@ -2,6 +2,7 @@ import type { IncomingMessage } from 'node:http';
 
 import type { MemoirError } from '../../core/facade.js';
 import { internalsOf, SETUP } from '../../store/facade.js';
+import type { Allow } from './admission.js';
 import type { Answers, Bounds } from './answers.js';
 import { RequestProblem, type RequestParameters } from './request-parameters.js';
 import { type Moment, type Source } from './source.js';
@@ -22,6 +23,7 @@ export interface Inspected {
 
 /** An `Inspected` as it is known before a request, which may choose the store. */
 export interface Inspection extends Omit<Inspected, 'source' | 'title'> {
+  readonly allow: Allow | undefined;
   readonly access: StoreAccess;
   readonly title: string | undefined;
 }

@@ -2,6 +2,7 @@ import { Buffer } from 'node:buffer';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 
 import { MemoirError, messageOf } from '../../core/facade.js';
+import { checkAdmission } from './admission.js';
 import { activityAnswer, newsAnswer } from './answers/activity.js';
 import { batchAnswer, batchesAnswer } from './answers/batches.js';
 import { findAnswer } from './answers/find.js';
@@ -65,6 +66,7 @@ export async function handleRequest(
 ): Promise<void> {
   try {
     for (const [name, value] of Object.entries(HEADERS)) response.setHeader(name, value);
+    await checkAdmission(inspection.allow, request);
     await answer(inspection, request, response);
   } catch (error) {
     // The host program has already sent a response, for example after a timeout.

@@ -3,6 +3,7 @@ import { createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
 import { MemoirError } from '../../core/facade.js';
+import { requestsWithToken } from './admission.js';
 import type { InspectorHandler } from './inspector.js';
 
 /** Options of `serveInspector`. */
@@ -62,6 +63,7 @@ export async function serveInspector(
       response.setHeader('set-cookie', `${cookie}=${token}; HttpOnly; SameSite=Strict; Path=/`);
     else if (!isEqual(cookieOf(request, cookie), token))
       return refuse(401, 'Open the whole URL that the program has printed: it contains a token.');
+    requestsWithToken.add(request);
     handler(request, response);
   });
   await new Promise<void>((resolve, reject) => {

@@ -1,14 +1,14 @@
 import { execFile } from 'node:child_process';
-import { Agent, createServer } from 'node:http';
+import { Agent, createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { promisify } from 'node:util';
 
 import { openReplica } from 'memoir';
 import { inspector, serveInspector, type InspectorHandler } from 'memoir/inspector';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { buildProgram } from '../../../support/processes/build-program.js';
-import { createInspectedStore, send, serveStore, tables } from '../../../support/stores/inspected-store.js';
+import { createInspectedStore, send, serve, serveStore, tables } from '../../../support/stores/inspected-store.js';
 
 const WRITE = { 'x-memoir-inspector': '1' };
 
@@ -112,11 +112,47 @@ describe('a mounted inspector', () => {
     return String((server.address() as AddressInfo).port);
   }
 
+  const statusesAt = (port: string, headers = {}) =>
+    Promise.all(['/', '/schema', '/rows?table=tasks'].map(async (path) => (await send(port, path, { headers })).status));
+
+  it('answers no request without `allow`, even while `serveInspector` serves the same handler', async () => {
+    const handler = inspector(createInspectedStore());
+    const { cookie, ask } = await serve(handler);
+    const port = await listen(handler);
+    expect((await ask('/schema')).status).toBe(200);
+    expect(await statusesAt(port, { cookie })).toEqual([403, 403, 403]);
+    expect((await send(port, '/')).text).toContain('needs the option allow');
+  });
+
+  it('answers only the requests for which `allow` returns true', async () => {
+    const store = createInspectedStore();
+    const allow = ({ headers }: IncomingMessage) => Promise.resolve(headers['x-role'] === 'admin');
+    const port = await listen(inspector(store, { allow, allowUndo: true }));
+    expect(await statusesAt(port, { 'x-role': 'admin' })).toEqual([200, 200, 200]);
+    expect(await statusesAt(port, { 'x-role': 'guest' })).toEqual([403, 403, 403]);
+    expect([(await send(port, '/undo?offset=3', { method: 'POST', headers: WRITE })).status, store.head]).toEqual([403, 3]);
+    const returnsObject = await listen(inspector(store, { allow: (() => ({ isAdmin: false })) as never }));
+    expect(await statusesAt(returnsObject)).toEqual([403, 403, 403]);
+  });
+
+  it('prints an error of `allow`, and does not send it to the caller', async () => {
+    const printed = vi.spyOn(console, 'error').mockImplementation(() => {});
+    onTestFinished(() => printed.mockRestore());
+    const error = new Error('no such session');
+    const port = await listen(inspector(createInspectedStore(), { allow: () => Promise.reject(error) }));
+    const { status, text } = await send(port, '/schema');
+    expect([status, text.includes(error.message), printed.mock.calls[0]?.at(-1)]).toEqual([500, false, error]);
+  });
+
+  it.each([false, 'admin', null])('refuses %j as `allow`', (allow) => {
+    expect(() => inspector(createInspectedStore(), { allow } as never)).toThrow('allow must be a function or true');
+  });
+
   it.each([
     ['in a plain server', (path: string) => ({ url: path })],
     ['in a framework that removes the path', (path: string) => ({ url: path.slice(6) || '/', originalUrl: path })],
   ])('works below any path %s', async (_, change) => {
-    const handler = inspector(createInspectedStore());
+    const handler = inspector(createInspectedStore(), { allow: true });
     const port = await listen((request, response) => handler(Object.assign(request, change(request.url!)), response));
     const html = { headers: { accept: 'text/html' } };
     expect((await send(port, '/admin', html)).headers['location']).toBe('./admin/');
@@ -126,7 +162,7 @@ describe('a mounted inspector', () => {
   });
 
   it.each(['activity', 'rows', 'undo'])('shows the page below a path that ends in /%s', async (name) => {
-    const port = await listen(inspector(createInspectedStore()));
+    const port = await listen(inspector(createInspectedStore(), { allow: true }));
     const html = { headers: { accept: 'text/html' } };
     expect((await send(port, `/admin/${name}?a=1`, html)).headers['location']).toBe(`./${name}/?a=1`);
     expect((await send(port, `/admin/${name}/`, html)).text).toContain('./inspector.js');
@@ -134,7 +170,7 @@ describe('a mounted inspector', () => {
   });
 
   it('ignores a request that the program has already answered', async () => {
-    const handler = inspector(createInspectedStore());
+    const handler = inspector(createInspectedStore(), { allow: true });
     const port = await listen((request, response) => {
       response.writeHead(503).end('busy');
       handler(request, response);
@@ -143,7 +179,7 @@ describe('a mounted inspector', () => {
   });
 
   it('ends the connection of a waiting page, so that the server can close', async () => {
-    const port = await listen(inspector(createInspectedStore()));
+    const port = await listen(inspector(createInspectedStore(), { allow: true }));
     const agent = new Agent({ keepAlive: true });
     const headers = async (path: string) => (await send(port, path, { agent })).headers;
     expect(await headers('/schema')).toMatchObject({ connection: 'keep-alive' });
