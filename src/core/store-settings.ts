@@ -99,7 +99,7 @@ export function coreSettings(options: CoreOptions<Tables>, rules?: OutcomeRules)
     clock,
     lineage,
     onError: report,
-    ...warnOnce(report, mode),
+    ...warnOnce(report),
     rowBytesMax: limitOrDefault('rowBytesMax', options.rowBytesMax, 2 ** 20),
     batchChangesMax: limitOrDefault('batchChangesMax', options.batchChangesMax, 2 ** 24),
     batchBytesMax: limitOrDefault('batchBytesMax', options.batchBytesMax, 2 ** 32),

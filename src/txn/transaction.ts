@@ -289,10 +289,11 @@ export class OpenTransaction implements WriteContext, FoldingBody<OpenTransactio
   }
 
   #unfolded(table: string): UntypedTableReader {
-    const { offset, lineage, filterRows, warn } = this;
+    const { offset, lineage, filterRows, rulesVersion } = this;
     const version = this.#unfoldedVersion!;
     const state = { version, snapshotVersion: () => version, assertOpen: () => this.assertOpen(), readSet: undefined };
-    return new UntypedTableReader(this.engine.tables.get(table)!, { ...state, offset, lineage, filterRows, warn });
+    const context = { ...state, offset, lineage, filterRows, rulesVersion };
+    return new UntypedTableReader(this.engine.tables.get(table)!, context);
   }
 
   /** False if the body has used no table, stream or sequence, so that its outcome is the same in every state. */

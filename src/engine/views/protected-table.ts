@@ -29,7 +29,8 @@ export class ProtectedScan implements Iterable<Row> {
   }
 
   toJSON(): object {
-    return #rows in this ? this.#rows.toJSON() : {};
+    const rows = this.#rows.toJSON();
+    return Array.isArray(rows) ? rows.map(this.#protect) : rows;
   }
 
   /** Makes `console.log` show the wrapped scan. */

@@ -1,5 +1,4 @@
 import type { IndexDefinition } from '../../codecs/definitions/index-definition.js';
-import type { Warn } from '../../platform/warnings.js';
 import type { ReadSet } from './read-set.js';
 
 /** The state that a table reader reads: that of a view or of a transaction. */
@@ -19,7 +18,6 @@ export interface ReadContext {
   readonly readSet: ReadSet | undefined;
   /** The most consecutive rows that a filter may reject; Infinity if the store is not strict. */
   readonly filterRows: number;
-  readonly warn: Warn;
   /** While a fold runs: collects the indexes that it reads. */
   readonly indexesRead?: Set<IndexDefinition> | undefined;
 }

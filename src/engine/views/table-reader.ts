@@ -11,12 +11,12 @@ import {
 } from '../../codecs/keys/key-range.js';
 import { indexError, toKey, type Key } from '../../codecs/keys/key.js';
 import { MemoirError, show } from '../../platform/errors.js';
-import type { Warn } from '../../platform/warnings.js';
 import { countEntries } from '../indexes/count-entries.js';
 import type { TableIndex } from '../indexes/table-index.js';
 import type { TableState } from '../tables/table-state.js';
 import { explain, type Explanation } from './explain.js';
 import { filterOf } from './filter.js';
+import { lazyAsJson } from './lazy-json.js';
 import { intervalAfter, tokenAfter, wasOnEarlierPage } from './page-token.js';
 import type { ReadContext } from './read-context.js';
 import { ScanIterator, type RowIterator, type ScanPlan } from './scan-iterator.js';
@@ -44,7 +44,7 @@ export class Scan implements Iterable<Row> {
   }
 
   toJSON(): object {
-    return #plan in this ? scanAsJson(this.#context.warn, this.#plan.table.name) : {};
+    return lazyAsJson(this, this.#context.rulesVersion);
   }
 
   [INSPECT](): object {
@@ -53,12 +53,6 @@ export class Scan implements Iterable<Row> {
       (plan) => new ScanIterator(plan),
     );
   }
-}
-
-/** What `JSON.stringify` makes of a scan. It has no rows, because a logger would otherwise print whole tables. */
-export function scanAsJson(warn: Warn, table: string): object {
-  warn('ScanSerialized', { table }, () => 'a scan becomes {} in JSON. Make an array first: [...table.scan()]');
-  return {};
 }
 
 /**

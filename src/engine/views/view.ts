@@ -1,7 +1,6 @@
 import type { TableDefinition } from '../../codecs/definitions/table.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { MemoirError } from '../../platform/errors.js';
-import type { Warn } from '../../platform/warnings.js';
 import type { Engine } from '../tables/engine.js';
 import type { TableState } from '../tables/table-state.js';
 import type { ReadSet } from './read-set.js';
@@ -49,7 +48,6 @@ export class PinnedView implements ReadContext {
   readonly version: number;
   readonly offset: number;
   readonly filterRows: number;
-  readonly warn: Warn;
   readonly readSet: ReadSet | undefined;
   isOpen = true;
   /** Called before a table is read for the first time; throws if the table is not up to date at this offset. */
@@ -71,7 +69,6 @@ export class PinnedView implements ReadContext {
     this.version = state.version;
     this.offset = state.offset;
     this.filterRows = engine.filterRows;
-    this.warn = engine.warn;
     this.readSet = reads;
   }
 

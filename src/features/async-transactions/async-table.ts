@@ -4,7 +4,7 @@ import { prefixInterval } from '../../codecs/keys/key-range.js';
 import type { Explanation } from '../../engine/views/explain.js';
 import { ScanIterator, type RowIterator, type ScanPlan } from '../../engine/views/scan-iterator.js';
 import { INSPECT } from '../../engine/views/summary.js';
-import { scanAsJson, scanSummary, UntypedTableReader } from '../../engine/views/table-reader.js';
+import { scanSummary, UntypedTableReader } from '../../engine/views/table-reader.js';
 import type { References } from '../references/references.js';
 import type { TableState } from '../../engine/tables/table-state.js';
 import { MergedIterator } from '../../engine/views/merged-iterator.js';
@@ -79,7 +79,7 @@ export class AsyncTable extends UntypedTableReader {
           () => iterate(false),
         ),
     };
-    return Object.defineProperty(scan, 'toJSON', { value: () => scanAsJson(this.context.warn, this.table.name) });
+    return Object.defineProperty(scan, 'toJSON', { value: () => [...scan] });
   }
 
   override explain(...args: Arguments): Explanation {

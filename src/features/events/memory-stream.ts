@@ -1,3 +1,4 @@
+import { LazyItems } from '../../engine/views/lazy-json.js';
 import type { AnyStreamEvent, StreamRange } from '../../log/events/event-stream-types.js';
 import { checkOptions } from '../../platform/errors.js';
 import type { ReadOptions } from '../past-states/past-types.js';
@@ -28,7 +29,7 @@ export class MemoryStream {
     checkOptions('a stream', options, [...RANGE_OPTIONS, 'signal']);
     const { signal, ...range } = options;
     return signal === undefined
-      ? this.#open.stream.read(range)
+      ? new LazyItems(this.#open.stream.read(range))
       : new AsyncStream(this.#parts, this.#open).read(options);
   }
 }

@@ -61,6 +61,10 @@ export class TransactionEvents implements BatchEvents {
     return this.#context.checkSkipped;
   }
 
+  get rulesVersion(): number {
+    return this.#tx.rulesVersion;
+  }
+
   get folds(): CachedFolds | undefined {
     const { deciderStates, isOutdated } = this.#context;
     // Entries under rules version 0 keep their outcomes, even if their `evolve` is not pure.

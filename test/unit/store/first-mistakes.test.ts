@@ -54,25 +54,39 @@ it('names the table or event, and the field, that a log cannot encode', async ()
   expect(store.head).toBe(0);
 });
 
-describe.each([
-  ['development', 1],
-  ['production', 0],
-] as const)('in %s, JSON.stringify gives %i warning', (mode, count) => {
-  it.each(['orders', 'visits'] as const)('for scans of %s', async (name) => {
-    const errors: unknown[] = [];
-    const store = createStore({ tables, mode, onError: (error) => errors.push(error) });
-    const rows: { scan(): unknown } = store.now()[name];
-    expect(JSON.stringify([rows.scan(), rows.scan()])).toBe('[{},{}]');
-    await Promise.resolve();
-    expect(errors).toMatchObject(Array.from({ length: count }, () => ({ reason: 'ScanSerialized', table: name })));
+describe.each(['development', 'production'] as const)('in %s, JSON.stringify gives', (mode) => {
+  it('the rows of a scan', () => {
+    const store = createStore({ tables, mode });
+    store.transact((tx) => [tx.orders.insert(order), tx.visits.insert({ id: 'v', at: new Date(0) })]);
+    const { orders, visits } = store.now();
+    expect(JSON.parse(JSON.stringify([orders.scan(), visits.scan(), orders.scan({ gt: ['a'] })]))).toEqual([
+      [order],
+      [{ id: 'v', at: '1970-01-01T00:00:00.000Z' }],
+      [],
+    ]);
   });
 
-  it('for a scan after a write of an asynchronous transaction', async () => {
-    const errors: unknown[] = [];
-    await createStore({ tables, mode, onError: (error) => errors.push(error) }).transactAsync(async (tx) => {
+  it('the rows of a scan after a write of an asynchronous transaction', async () => {
+    await createStore({ tables, mode }).transactAsync(async (tx) => {
       tx.orders.insert(await Promise.resolve(order));
-      expect(JSON.stringify(tx.orders.scan())).toBe('{}');
+      expect(JSON.stringify(tx.orders.scan())).toBe(JSON.stringify([order]));
     });
-    expect(errors).toHaveLength(count);
+  });
+
+  it('the events of a stream', () => {
+    const store = createStore({ events: { Ordered: Order }, mode });
+    const { result } = store.transact((tx) => {
+      tx.emit('Ordered', order, { stream: 'a' });
+      return JSON.stringify(tx.stream('a').read());
+    });
+    for (const text of [result, JSON.stringify(store.stream('a').read())])
+      expect(JSON.parse(text)).toMatchObject([{ position: 1, data: order }]);
+  });
+
+  it('an error for a scan whose view is closed', () => {
+    const view = createStore({ tables, mode }).now();
+    const scan = view.orders.scan();
+    view.close();
+    expect(() => JSON.stringify(scan)).toThrow(expect.objectContaining({ code: 'ViewClosed' }));
   });
 });

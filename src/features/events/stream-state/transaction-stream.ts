@@ -1,3 +1,4 @@
+import { LazyItems } from '../../../engine/views/lazy-json.js';
 import type { AnyStreamEvent, StreamRange } from '../../../log/events/event-stream-types.js';
 import { MemoirError, show } from '../../../platform/errors.js';
 import { foldEvents, type CachedFolds, type Readable } from '../decider-states/cached-fold.js';
@@ -11,6 +12,7 @@ import type { CheckSkipped } from '../skipped-check.js';
 export interface StreamOwner {
   readonly emitted: { headOf(stream: string): number; allOrNone(work: () => void): void };
   readonly checkSkipped: CheckSkipped;
+  readonly rulesVersion: number;
   /** Undefined if the transaction must not use kept states. */
   readonly folds: CachedFolds | undefined;
   truncate(stream: string, before: number): void;
@@ -63,7 +65,7 @@ export class TransactionStream implements AnyStream {
   }
 
   read(range?: StreamRange): Iterable<AnyStreamEvent> {
-    return this.#stream.read(range);
+    return new LazyItems(this.#stream.read(range), this.#tx.rulesVersion);
   }
 
   truncate(before: unknown): void {

@@ -164,7 +164,7 @@ function rethrow(error: MemoirError, _table: string): void {
 
 /** The versions of the store's engine mean nothing in an engine that folds beside it. */
 export function atVersion(context: ReadContext, version: number): ReadContext {
-  const { offset, lineage, readSet, filterRows, warn } = context;
+  const { offset, lineage, readSet, filterRows } = context;
   const assertOpen = (): void => context.assertOpen();
-  return { version, snapshotVersion: () => version, offset, lineage, readSet, filterRows, warn, assertOpen };
+  return { version, snapshotVersion: () => version, offset, lineage, readSet, filterRows, assertOpen };
 }
