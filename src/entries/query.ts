@@ -1,5 +1,5 @@
 export { param, queryOn } from '../query/query-on.js';
-export type { ParseOptions, QueryBuilder, QueryTemplate, ResultOf, Where } from '../query/query-on.js';
+export type { ParseOptions, QueryBuilder, QueryTemplate, ResultOf, ServedResultOf, Where } from '../query/query-on.js';
 export type { Query, QueryPage } from '../query/query.js';
 export type { ConditionData, QueryData, SelectionData, ValueData } from '../query/query-data.js';
 export type { Operators, Param } from '../query/language/option-types.js';

@@ -26,4 +26,4 @@ export { renameCursor } from './language/cursor.js';
 export type { StatedRelations } from './language/schema-types.js';
 export type { QueryData } from './query-data.js';
 export { queryOn, queryOnView, type UntypedQueryBuilder, type Where } from './query-on.js';
-export { compileQuery, createQuery, selectionOf, type Query, type QueryPage } from './query.js';
+export { compileQuery, createQuery, selectionOf, type Query, type QueryPage, type ServedResult } from './query.js';

@@ -13,12 +13,12 @@ import { invalidQuery } from './language/errors.js';
 import type { Condition, Findings, Flat, Options, Param, ParamsOf, Result } from './language/option-types.js';
 import type { Database, StatedRelations } from './language/schema-types.js';
 import { assertObject, toData, type Fields, type QueryLimits } from './language/to-data.js';
-import { createQuery, dataMembers, type Query } from './query.js';
+import { createQuery, dataMembers, type Query, type ServedResult } from './query.js';
 
 /** A query with parameters: a function from their values to a query. */
-export interface QueryTemplate<P, A = unknown, V = object> extends Pick<Query, 'data' | 'key' | 'toJSON'> {
+export interface QueryTemplate<P, A = unknown, V = object, Served = unknown> extends Pick<Query, 'data' | 'key' | 'toJSON'> {
   /** @throws `OptionInvalid` if a value is missing or does not fit its field */
-  (params: P): Query<A, V>;
+  (params: P): Query<A, V, Served>;
 }
 
 /** Options of `parse`. */
@@ -33,10 +33,23 @@ export type Where<S extends Tables, N extends keyof S, X = unknown> = Condition<
 /** The result type of a query or a query template, as in `ResultOf<typeof query>`. */
 export type ResultOf<Q> = Q extends Query<infer A, never> | QueryTemplate<never, infer A, never> ? A : never;
 
-interface Definitions<S extends Tables, X> {
+/** Like `ResultOf`, for a client or `readAs`. There, a related row is null if an access rule hides it. */
+export type ServedResultOf<Q> = Q extends
+  | Query<infer A, never, infer Served>
+  | QueryTemplate<never, infer A, never, infer Served>
+  ? ServedResult<A, Served>
+  : never;
+
+interface Definitions<S extends Tables, X, Reference extends Database['reference'] = 'one'> {
   readonly tables: S;
   readonly stated: X;
+  readonly reference: Reference;
 }
+
+/** The result under access rules. It is left unknown for a query whose result has nothing of related rows. */
+type ServedOf<S extends Tables, X, N, O> = [keyof O & ('with' | 'groupBy')] extends [never]
+  ? unknown
+  : Result<Definitions<S, X, 'optional'>, N, O>;
 
 /** Invalid options are compared with the type that they should have, so that the error names the property at fault. */
 type Checked<O, T, Suggestions> = [O] extends [T] ? ('unknown name' extends Findings<O, T> ? T : O | Suggestions) : T;
@@ -47,11 +60,11 @@ type GivenRelations<S extends Tables, X, Inferred> = [X] extends [never]
   : X | Suggested<X, StatedRelations<S>, Inferred>;
 
 /** An alias whose name appears in the type error when a template is passed where a query is expected. */
-type QueryWithUnboundParams<P, A, V> = QueryTemplate<P, A, V>;
+type QueryWithUnboundParams<P, A, V, Served> = QueryTemplate<P, A, V, Served>;
 
-type Built<D extends Database, A, P> = unknown extends P
-  ? Query<A, Readers<D['tables']>>
-  : QueryWithUnboundParams<Flat<P>, A, Readers<D['tables']>>;
+type Built<D extends Database, A, Served, P> = unknown extends P
+  ? Query<A, Readers<D['tables']>, Served>
+  : QueryWithUnboundParams<Flat<P>, A, Readers<D['tables']>, Served>;
 
 /** Builds queries on the tables that `queryOn` was given. */
 export interface QueryBuilder<S extends Tables, X = unknown> {
@@ -66,7 +79,7 @@ export interface QueryBuilder<S extends Tables, X = unknown> {
       NoInfer<Options<Definitions<S, X>, N, O>>,
       Suggested<O, Completions<Definitions<S, X>, N, O>, Inferred>
     >,
-  ): Built<Definitions<S, X>, Result<Definitions<S, X>, N, O>, ParamsOf<Findings<O, Options<Definitions<S, X>, N, O>>>>;
+  ): Built<Definitions<S, X>, Result<Definitions<S, X>, N, O>, ServedOf<S, X, N, O>, ParamsOf<Findings<O, Options<Definitions<S, X>, N, O>>>>;
   /**
    * Validates the `data` of a query, for example from a request, and returns the query.
    * @throws `OptionInvalid` with the reason `QueryInvalid` or `QueryTooLarge`; `TokenInvalid` for a cursor

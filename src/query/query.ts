@@ -24,8 +24,19 @@ export interface QueryPage<A> {
   readonly previous?: string;
 }
 
-/** A query: call it with a view or a transaction `V` to get its result. It can also be serialized as JSON. */
-export interface Query<A = unknown, V = object> {
+declare const servedType: unique symbol;
+
+/** The result `A` of a query under access rules: `Served`, if the query's type has that. */
+export type ServedResult<A, Served> = unknown extends Served ? A : Served;
+
+/**
+ * A query: call it with a view or a transaction `V` to get its result. It can also be serialized as JSON.
+ *
+ * @typeParam Served the result for a client and for `readAs`, where a reference to a hidden row is null
+ */
+export interface Query<A = unknown, V = object, Served = unknown> {
+  /** For type inference only; absent at run time. */
+  readonly [servedType]?: readonly [Served];
   /** Runs the query. @throws `FilterRefused` in a strict store that lacks an index for it */
   (view: V): A;
   /** The query as plain data, which `parse` turns into a query again. `JSON.stringify(query)` serializes this data. */

@@ -34,6 +34,8 @@ export type StatedRelations<S extends Tables> = {
 export interface Database {
   readonly tables: Tables;
   readonly stated: unknown;
+  /** What a reference with required fields leads to. It is `optional` where an access rule can hide the row. */
+  readonly reference: 'one' | 'optional';
 }
 
 export type RowIn<D extends Database, N> = RowOf<D['tables'][N & string]>;
@@ -107,7 +109,7 @@ type Forward<D extends Database, N, F = ReferencesOf<D['tables'][N & string]>> =
     ? Related<
         K,
         To extends () => infer T ? NameOf<D, RowOf<T>> : N,
-        [FieldValue<RowIn<D, N>, Field>] extends [{}] ? 'one' : 'optional'
+        [FieldValue<RowIn<D, N>, Field>] extends [{}] ? D['reference'] : 'optional'
       >
     : never;
 }[keyof F];

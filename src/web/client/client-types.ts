@@ -7,7 +7,7 @@ import type { User } from '../../features/sessions/caller.js';
 import type { HistoryChange, RowHistoryOptions } from '../protocol/history.js';
 import type { Problem } from '../protocol/problem.js';
 import type { UndoResult } from '../protocol/undo.js';
-import type { Query, QueryPage } from '../../query/facade.js';
+import type { Query, QueryPage, ServedResult } from '../../query/facade.js';
 
 /** Options of `connect`. */
 export interface ConnectOptions<S extends Tables, C, U extends User = User> {
@@ -87,10 +87,15 @@ export interface Synced<A> {
   /** The result on the rows that the client holds, with the effects of its waiting commands. */
   readonly value: A;
   /**
-   * True until the client has the server's rows for this query, from the network or from its storage. It is true again
-   * while a waiting command makes the query need related rows that the client lacks.
+   * True until the client has the server's rows for this query, from the network, its storage or other synced queries.
+   * It is true again while a waiting command makes the query need related rows that the client lacks.
    */
   readonly isLoading: boolean;
+  /**
+   * Present if the client lacks the rows to apply its waiting commands to a loaded result. A count may then lack their
+   * effects, and a list with a `limit` may be too short. The server's next result corrects that.
+   */
+  readonly isStale?: true;
 }
 
 /** The changes of a row, as `history` of a client emits them. */
@@ -129,8 +134,8 @@ export interface WaitingCommand {
    * `where: { status: 'open' }` syncs `prefix: ['open']` on an index that begins with `status`.
    *
    * Some things always wait for the server. Only the server checks references, cascades deletes and updates
-   * projections. It also computes related counts, and the results of queries with groups, measures, `offset`, `before`,
-   * an order by related rows, or a negated condition on related rows.
+   * projections. Unless all rows that they read are synced, it also computes related counts, and the results of queries
+   * with groups, measures, `offset`, `before`, an order by related rows, or a negated condition on related rows.
    */
   readonly needsServer?: string;
 }
@@ -186,22 +191,27 @@ export interface ClientStatus {
 export interface Client<S extends Tables, C> extends Disposable {
   /**
    * Emits the result of a query immediately, and again whenever it changes. The query's rows are synced while it has
-   * subscribers. The observable fails with a `ServerError` if the server refuses the query.
+   * subscribers. The observable fails with a `ServerError` if the server refuses the query, and with `StoreClosed` if
+   * the client was closed before the subscription.
    */
-  live<A>(query: Query<A, View<S>>): Observable<Synced<A>>;
-  /** Returns the result of a query on the rows that the client already holds, without starting to sync the query. */
-  peek<A>(query: Query<A, View<S>>): Synced<A>;
+  live<A, B = unknown>(query: Query<A, View<S>, B>): Observable<Synced<ServedResult<A, B>>>;
+  /**
+   * Returns the result of a query on the rows that the client already holds, without starting to sync the query.
+   *
+   * @throws `StoreClosed`
+   */
+  peek<A, B = unknown>(query: Query<A, View<S>, B>): Synced<ServedResult<A, B>>;
   /**
    * Asks the server for a page of a query with a `limit`: its `rows`, and the cursors `next` and `previous`. To get
    * those pages, pass `next` as the option `after` of the query, or `previous` as `before`.
    */
-  query<A>(query: Query<A, View<S>>, options: ServerQueryOptions & { readonly page: true }): Promise<QueryPage<A>>;
+  query<A, B = unknown>(query: Query<A, View<S>, B>, options: ServerQueryOptions & { readonly page: true }): Promise<QueryPage<ServedResult<A, B>>>;
   /**
    * Asks the server for the result of a query, once.
    *
-   * @throws (rejects) `ServerError`, and the errors of `fetch`
+   * @throws (rejects) `ServerError`, `StoreClosed`, and the errors of `fetch`
    */
-  query<A>(query: Query<A, View<S>>, options?: ServerQueryOptions): Promise<A>;
+  query<A, B = unknown>(query: Query<A, View<S>, B>, options?: ServerQueryOptions): Promise<ServedResult<A, B>>;
   /**
    * Emits the changes of a row, and again whenever the server has changed it. They are not stored for use offline.
    * Changes that cancel each other out within one update show with the next change.
@@ -252,9 +262,10 @@ export interface Client<S extends Tables, C> extends Disposable {
   /** Tries to reach the server now, for example after a login. */
   reconnect(): void;
   /**
-   * Ends all live queries and closes the connection.
-   * @param options `forget: true` also deletes the user's data under the name `storage`, for all stores, as at a
-   * logout. That includes the waiting and the refused commands.
+   * Completes all live queries and closes the connection. Later queries and commands fail with `StoreClosed`.
+   * @param options `forget: true` is for a logout. It first sends the waiting commands, for as long as the server
+   * answers within five seconds. Then it deletes the user's data under the name `storage`, for all stores. That
+   * includes the refused commands, and those that it could not send.
    * @throws (rejects) `LogRefused` if that data is not deleted within two seconds
    */
   close(options?: { readonly forget?: boolean }): Promise<void>;

@@ -8,8 +8,8 @@ import { SyncedClient } from './synced-client.js';
  * Creates a client for a server of `memoir/server`. The client is returned immediately and connects in the background.
  * If the connection fails or is lost, the client retries with exponential backoff.
  *
- * - A list with a `limit` can be short for a moment. If a command removes a row from a full list, the list is refilled
- *   only when the server responds.
+ * - If a command removes a row from a full list with a `limit`, the list is short and has `isStale` until the server
+ *   responds.
  * - A random default in the schema of a table differs in each run of a handler. Do not use one for a key.
  *
  * @param options the `url`, the `tables` and `commands` that the server has, and the `user`; see {@link ConnectOptions}

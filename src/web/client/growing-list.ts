@@ -9,7 +9,7 @@
 import { distinctUntilChanged, map, Observable, Subscription, switchMap, take, type Subscriber } from 'rxjs';
 
 import { equalPlain, MemoirError } from '../../core/facade.js';
-import { createQuery, selectionOf, type Query } from '../../query/facade.js';
+import { createQuery, selectionOf, type Query, type ServedResult } from '../../query/facade.js';
 import type { Synced } from './client-types.js';
 
 /** The state of a list that grows. `value` has the rows of all pages that have been loaded. */
@@ -26,6 +26,9 @@ export interface GrowingList<A> extends Synced<A> {
 export type ListSource<V> =
   | { peek(query: Query<never, V>): unknown }
   | { readonly head: number; read(query: (view: V) => never): unknown };
+
+/** The rows that a source gives for a query. A client's are subject to access rules. */
+export type ListOf<From, R, Served> = From extends { readonly peek: unknown } ? ServedResult<readonly R[], Served> : readonly R[];
 
 type Rows = readonly unknown[];
 
@@ -63,17 +66,17 @@ interface Extent {
  * });
  * ```
  */
-export function growingList<V, R>(
-  from: ListSource<V>,
-  query: Query<readonly R[], NoInfer<V>>,
-): Observable<GrowingList<readonly R[]>> {
+export function growingList<V, R, B = unknown, From = unknown>(
+  from: From & ListSource<V>,
+  query: Query<readonly R[], NoInfer<V>, B>,
+): Observable<GrowingList<ListOf<From, R, B>>> {
   // Derive the observable from one of the source's, so that subscribers' errors go to the source's `onError`.
   return new ListPager(from, query as Query).firstPage().pipe(
     take(1),
     switchMap(() => new ListPager(from, query as Query).live()),
     // A change of a spare row changes nothing that is shown.
     distinctUntilChanged<GrowingList<Rows>>(equalPlain),
-    map((state) => ({ ...state, value: state.value.slice() as R[] })),
+    map((state) => ({ ...state, value: state.value.slice() as Rows as ListOf<From, R, B> })),
   );
 }
 
@@ -194,12 +197,12 @@ export class ListPager {
   }
 
   #state(): GrowingList<Rows> {
-    const { value } = this.#result;
+    const { value, ...flags } = this.#result;
     const { size } = this.#shown;
     return {
       // A list that ends at the cursor `before` grows at its start.
       value: selectionOf(this.#query)!.isBackward ? value.slice(-size) : value.slice(0, size),
-      isLoading: this.#result.isLoading,
+      ...flags,
       hasMore: this.#hasMore,
       isLoadingMore: this.#isLoadingMore,
       loadMore: this.#loadMore,

@@ -3,8 +3,9 @@ import type { Observable, Subscription } from 'rxjs';
 import { equalPlain, GuardedObservable } from '../../core/facade.js';
 import { selectionOf, type Query, type Selection } from '../../query/facade.js';
 import type { Synced } from './client-types.js';
+import { closedError } from './closed-error.js';
 import { LiveValue } from './live-value.js';
-import type { LocalStore } from './local/local-store.js';
+import type { LocalStore, SyncedQueries } from './local/local-store.js';
 import { RelatedGroups } from './local/related-groups.js';
 import { continues, type ServerState, type Subscribed } from './local/server-state.js';
 import { splitQuery, type SplitQuery } from './local/split-query.js';
@@ -36,6 +37,7 @@ export interface SubscriptionsParts {
   readonly lingerMs: number;
   /** Builds a query from its serialized form. @throws if it is invalid */
   readonly parse: (data: unknown) => Query;
+  readonly synced: () => SyncedQueries;
   /** Called when a query is added or removed. */
   readonly onChange: () => void;
   readonly onError: (error: unknown) => void;
@@ -74,7 +76,7 @@ export class Subscriptions {
 
   observe(query: Query): Observable<Synced<unknown>> {
     return new GuardedObservable(this.#parts.onError, (sink) => {
-      if (this.#isClosed) return sink.complete();
+      if (this.#isClosed) return sink.error(closedError());
       const entry = this.#entries.get(query.key) ?? this.#entryFor(query);
       const live = entry.live ?? this.#start(entry, query);
       entry.users++;
@@ -89,8 +91,10 @@ export class Subscriptions {
 
   /** For a live query, it returns the same object until the result changes, or the caller changes its list. */
   peek(query: Query): Synced<unknown> {
+    if (this.#isClosed) throw closedError();
     const live = this.#entries.get(query.key)?.live;
-    if (live === undefined) return copyOf(this.#resultOf(query, () => this.#local.store.read(query)));
+    const read = (): unknown => this.#local.store.read(query);
+    if (live === undefined) return copyOf(this.#resultOf(query, read) ?? loading(read()));
     const result = live.results.value;
     return equalPlain(live.peeked, result) ? live.peeked! : (live.peeked = copyOf(result));
   }
@@ -146,9 +150,10 @@ export class Subscriptions {
       if (live.hasLoaded && isWaiting) continue;
       // An update that was on its way can drop the rows of a query that has just got a new subscriber.
       const isDropped = live.hasLoaded && !this.#indexes.has(live.query.key) && !this.#groupsOf(live.query);
-      const next = this.#resultOf(live.query, () => (isDropped ? last.value : live.value));
+      const next = this.#resultOf(live.query, () => live.value) ?? loading(isDropped ? last.value : live.value);
       const value = equalPlain(last.value, next.value) ? last.value : next.value;
-      if (value !== last.value || next.isLoading !== last.isLoading) live.results.next({ ...next, value });
+      const hasOtherFlags = next.isLoading !== last.isLoading || next.isStale !== last.isStale;
+      if (value !== last.value || hasOtherFlags) live.results.next({ ...next, value });
     }
   }
 
@@ -160,15 +165,28 @@ export class Subscriptions {
     }
   }
 
-  #resultOf(query: Query, local: () => unknown): Synced<unknown> {
-    const index = this.#indexes.get(query.key) ?? -1;
-    const served = this.#state?.served[index];
-    const groups = this.#groupsOf(query);
-    // Check `groups`, too: the `groups` part of a split query can have the same key as the whole query.
-    if (served === 'result' && groups === undefined) return { value: this.#state!.results[index], isLoading: false };
-    if (served !== 'rows' && groups === undefined) return { value: local(), isLoading: true };
+  /** Undefined if neither the server nor the rows of other queries have answered the query. */
+  #resultOf(query: Query, local: () => unknown): Synced<unknown> | undefined {
+    if (this.#state === undefined) return undefined;
     const selection = selectionOf(query)!;
-    return this.#local.resultOf(selection, local(), groups && new RelatedGroups(selection, groups));
+    const index = this.#indexes.get(query.key) ?? -1;
+    if (this.#state.served[index] === 'rows') return this.#local.resultOf(selection, local());
+    const computed = this.#computedResultOf(query, index, local);
+    if (computed?.isLoading === false && computed.isStale !== true) return computed;
+    if (!this.#local.covers(selection, this.#parts.synced)) return computed;
+    const derived = this.#local.resultOf(selection, local());
+    return derived.isLoading ? (computed ?? derived) : derived;
+  }
+
+  /** The result that the server has computed, as a whole or for the related groups. It lacks the waiting commands. */
+  #computedResultOf(query: Query, index: number, local: () => unknown): Synced<unknown> | undefined {
+    const selection = selectionOf(query)!;
+    const groups = this.#groupsOf(query);
+    // Check `groups` first: the `groups` part of a split query can have the same key as the whole query.
+    if (groups !== undefined) return this.#local.resultOf(selection, local(), new RelatedGroups(selection, groups));
+    if (this.#state!.served[index] !== 'result') return undefined;
+    const isStale = this.#local.hasChanged(selection);
+    return { value: this.#state!.results[index], isLoading: false, ...(isStale && { isStale }) };
   }
 
   /** The result of the query for the groups, if the state has both parts of a split query. */
@@ -196,7 +214,7 @@ export class Subscriptions {
     entry.split = splitQuery(query);
     if (entry.split) this.#parts.onChange();
     this.#follow(live);
-    if (this.#entries.has(query.key)) results.next(this.#resultOf(query, () => live.value));
+    if (this.#entries.has(query.key)) results.next(this.#resultOf(query, () => live.value) ?? loading(live.value));
     return live;
   }
 
@@ -251,6 +269,10 @@ function askedFor({ key, data, live, split }: Entry): readonly Subscribed[] {
 }
 
 /** As with a store, each subscriber may change its list. The rows in it are shared, and read-only. */
-function copyOf({ value, isLoading }: Synced<unknown>): Synced<unknown> {
-  return { value: Array.isArray(value) ? value.slice() : value, isLoading };
+function copyOf(result: Synced<unknown>): Synced<unknown> {
+  return { ...result, value: Array.isArray(result.value) ? result.value.slice() : result.value };
+}
+
+function loading(value: unknown): Synced<unknown> {
+  return { value, isLoading: true };
 }

@@ -13,6 +13,7 @@ import type { Commands } from '../../features/commands/command-types.js';
 import { queryOn, type Query, type UntypedQueryBuilder } from '../../query/facade.js';
 import { isUndo, REDO, UNDO } from '../protocol/undo.js';
 import { checkQuery } from './check-options.js';
+import { closedError } from './closed-error.js';
 import { ClientCommands } from './queue/client-commands.js';
 import type { RowHistoryOptions } from '../protocol/history.js';
 import { ClientDefinitions } from './network/client-definitions.js';
@@ -65,6 +66,8 @@ export class SyncedClient {
   #isPublishing = false;
   #isPublishDue = false;
   #closed: Promise<void> | undefined;
+  /** Set while a logout sends the waiting commands. */
+  #logout: Promise<void> | undefined;
 
   constructor(options: AnyOptions) {
     const { url, tables, user, lingerMs = 5000, mode = 'development' } = options;
@@ -84,6 +87,7 @@ export class SyncedClient {
     const subscriptions = (this.#subscriptions = new Subscriptions(replica.local, {
       lingerMs,
       parse: (data) => this.#query.parse(data, { valuesMax: Infinity, charactersMax: Infinity }),
+      synced: replica.syncedQueries,
       onChange: () => this.#receiver.loop.wake(),
       onError,
     }));
@@ -119,6 +123,7 @@ export class SyncedClient {
   }
 
   async query(query: Query<unknown, never>, options: ServerQueryOptions & { page?: boolean } = {}): Promise<unknown> {
+    if (this.#closed !== undefined) throw closedError();
     const page = await this.#reads.page(checkQuery(query), options);
     return options.page === true ? page : page.rows;
   }
@@ -145,7 +150,7 @@ export class SyncedClient {
 
   run(name: string, input: unknown): Promise<unknown> {
     return new Promise((resolve, reject) => {
-      if (this.#closed !== undefined) throw closedError();
+      if ((this.#closed ?? this.#logout) !== undefined) throw closedError();
       const made = { ...this.#commands.prepare(name, input), at: Date.now() };
       const command = this.#queue.add(made, { resolve, reject });
       if (isUndo(name)) this.#nameTargets();
@@ -202,6 +207,20 @@ export class SyncedClient {
   }
 
   close({ forget = false } = {}): Promise<void> {
+    if (forget && !this.#isPaused) this.#logout ??= this.#sender.flush().then(() => this.#close(true));
+    return this.#logout ?? this.#close(forget);
+  }
+
+  [Symbol.dispose](): void {
+    this.close().catch(this.#onError);
+  }
+
+  get #query(): UntypedQueryBuilder {
+    return (this.#queryBuilder ??= queryOn(this.#tables) as UntypedQueryBuilder);
+  }
+
+  #close(forget: boolean): Promise<void> {
+    this.#logout = undefined;
     const closed = this.#closed;
     // `forget` does not wait for an earlier `close`, since a navigation often follows a logout at once.
     const closing = forget ? this.#storage?.forget() : (closed ?? this.#storage?.close());
@@ -213,14 +232,6 @@ export class SyncedClient {
     this.#subscriptions.close();
     this.#queue.close(closedError());
     return this.#closed;
-  }
-
-  [Symbol.dispose](): void {
-    this.close().catch(this.#onError);
-  }
-
-  get #query(): UntypedQueryBuilder {
-    return (this.#queryBuilder ??= queryOn(this.#tables) as UntypedQueryBuilder);
   }
 
   #createSender(post: Post): Sender {
@@ -236,6 +247,8 @@ export class SyncedClient {
         const { problem } = this.#sender.loop;
         // Report an invalid URL, or commands would wait for ever without explanation.
         if (problem === URL_INVALID) this.#onError(new ServerError(URL_INVALID));
+        // A logout waits for a retry only if that is likely to succeed.
+        if (this.#connection === 'offline' || this.#sender.loop.needs !== undefined) this.#sender.endFlush();
         // An open stream learns only later that its user has lost the store.
         if (noStoreOf(problem) !== undefined && this.#connection === 'online') this.#receiver.restart();
         this.#publish();
@@ -270,6 +283,8 @@ export class SyncedClient {
       online: resume,
       pagehide: () => {
         isCached = true;
+        // A logout must delete the stored data before the page ends.
+        this.#sender.endFlush();
         if (!this.#isPaused) this.#confirmer.confirm();
         this.#receiver.stop();
         void this.#storage?.setOpen(false);
@@ -371,8 +386,4 @@ export class SyncedClient {
     const parts = { queue: this.#queue, replica: this.#replica, sender: this.#sender, receiver: this.#receiver };
     return statusOf(this.#connection, parts);
   }
-}
-
-function closedError(): MemoirError {
-  return new MemoirError('StoreClosed', 'the client is closed');
 }

@@ -12,7 +12,7 @@ export function isServedAsRows(selection: Selection): boolean {
 }
 
 /** True if a list has the first rows from its start or from `after`, in an order of their own fields. */
-function isPlainList({ order, offset = 0, isBackward }: Selection): boolean {
+export function isPlainList({ order, offset = 0, isBackward }: Selection): boolean {
   return offset === 0 && !isBackward && !isRelatedOrder(order);
 }
 

@@ -60,7 +60,7 @@ export class ResultSnapshots<R extends Synced<unknown>> {
   #set(given: R, readAt: unknown): void {
     const last = this.#result;
     const next = last === undefined ? given : { ...given, value: this.#reuse(last.value, given.value) };
-    const names = Object.keys(next) as (keyof R)[];
+    const names = Object.keys({ ...last, ...next }) as (keyof R)[];
     if (last === undefined || names.some((name) => !Object.is(next[name], last[name]))) this.#result = next;
     this.hasLoaded ||= !next.isLoading;
     this.#readAt = readAt;

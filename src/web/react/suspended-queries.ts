@@ -1,6 +1,6 @@
 import { Subscription } from 'rxjs';
 
-import { MemoirError } from '../../core/facade.js';
+import { closedError } from '../client/closed-error.js';
 import type { LiveSource } from './live-source.js';
 
 /** How long a loaded query stays synced for a render that React may have dropped, in ms. */
@@ -63,7 +63,7 @@ class SuspendedQuery {
         next: ({ isLoading }) => void (isLoading || settle()),
         error: (error: unknown) => settle({ error }),
         complete: () =>
-          this.isLoaded ? end() : settle({ error: new MemoirError('StoreClosed', 'the client is closed') }),
+          this.isLoaded ? end() : settle({ error: closedError() }),
       });
       this.#resources.add(subscription);
     });

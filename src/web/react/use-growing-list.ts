@@ -1,4 +1,4 @@
-import { ListPager, type GrowingList, type ListSource } from '../client/growing-list.js';
+import { ListPager, type GrowingList, type ListOf, type ListSource } from '../client/growing-list.js';
 import type { Query } from '../../query/facade.js';
 import { liveSource, skippedSource, type LiveSource } from './live-source.js';
 import { useResult, type UseLiveOptions } from './use-result.js';
@@ -38,16 +38,16 @@ const SKIPPED: GrowingList<undefined> = {
  * }
  * ```
  */
-export function useGrowingList<V, R>(
-  from: ListSource<V>,
-  query: Query<readonly R[], NoInfer<V>>,
-  options?: UseLiveOptions<readonly NoInfer<R>[]>,
-): GrowingList<readonly R[]>;
-export function useGrowingList<V, R>(
-  from: ListSource<V>,
-  query: Query<readonly R[], NoInfer<V>> | undefined,
-  options?: UseLiveOptions<readonly NoInfer<R>[]>,
-): GrowingList<readonly R[] | undefined>;
+export function useGrowingList<V, R, B = unknown, From = unknown>(
+  from: From & ListSource<V>,
+  query: Query<readonly R[], NoInfer<V>, B>,
+  options?: UseLiveOptions<NoInfer<ListOf<From, R, B>>>,
+): GrowingList<ListOf<From, R, B>>;
+export function useGrowingList<V, R, B = unknown, From = unknown>(
+  from: From & ListSource<V>,
+  query: Query<readonly R[], NoInfer<V>, B> | undefined,
+  options?: UseLiveOptions<NoInfer<ListOf<From, R, B>>>,
+): GrowingList<ListOf<From, R, B> | undefined>;
 export function useGrowingList(
   from: object,
   query: Query<unknown, never> | undefined,

@@ -1,6 +1,6 @@
 import type { Synced } from '../client/client-types.js';
 import type { ListSource } from '../client/growing-list.js';
-import type { Query } from '../../query/facade.js';
+import type { Query, ServedResult } from '../../query/facade.js';
 import { liveSource, skippedSource } from './live-source.js';
 import { useResult, type UseLiveOptions } from './use-result.js';
 
@@ -29,11 +29,11 @@ const SKIPPED: Synced<undefined> = { value: undefined, isLoading: false };
  * }
  * ```
  */
-export function useLive<V, A>(
+export function useLive<V, A, B = unknown>(
   client: { peek(query: Query<never, V>): unknown },
-  query: Query<A, NoInfer<V>>,
-  options?: UseLiveOptions<NoInfer<A>>,
-): Synced<A>;
+  query: Query<A, NoInfer<V>, B>,
+  options?: UseLiveOptions<NoInfer<ServedResult<A, B>>>,
+): Synced<ServedResult<A, B>>;
 export function useLive<V, A>(
   store: { readonly head: number; read(query: (view: V) => never): unknown },
   query: (view: NoInfer<V>) => A,
@@ -45,11 +45,11 @@ export function useLive<V, A>(
   options?: UseLiveOptions<NoInfer<A>>,
 ): Synced<A | undefined>;
 // TypeScript reports the last overload. It takes both sources, so that the error is about the query.
-export function useLive<V, A>(
+export function useLive<V, A, B = unknown>(
   source: ListSource<V>,
-  query: Query<A, NoInfer<V>> | undefined,
-  options?: UseLiveOptions<NoInfer<A>>,
-): Synced<A | undefined>;
+  query: Query<A, NoInfer<V>, B> | undefined,
+  options?: UseLiveOptions<NoInfer<ServedResult<A, B>>>,
+): Synced<ServedResult<A, B> | undefined>;
 export function useLive(from: object, query: unknown, options: UseLiveOptions<unknown> = {}): Synced<unknown> {
   const key = (query as Partial<Query> | undefined)?.key ?? query;
   const createSource = () => (query === undefined ? skippedSource(SKIPPED) : liveSource(from, query as Query));

@@ -1,7 +1,7 @@
 import type { AnswerOf, InputOf } from '../../features/commands/command-types.js';
 import type { Position } from '../../core/facade.js';
 import type { User } from '../../features/sessions/caller.js';
-import type { Query } from '../../query/facade.js';
+import type { Query, ServedResult } from '../../query/facade.js';
 import type { RequestHead } from './http/exchange.js';
 import type { StoreRequest } from './tenants/stores-options.js';
 
@@ -86,7 +86,7 @@ export interface ServedHandler<U extends User = User, C = unknown> extends Store
    * }
    * ```
    */
-  readAs<A>(user: U, query: Query<A, never>, request?: ReadAsOptions): Promise<A>;
+  readAs<A, B = unknown>(user: U, query: Query<A, never, B>, request?: ReadAsOptions): Promise<ServedResult<A, B>>;
   /**
    * Runs a command for a user, with the checks and records of a request. The limits on rates and connections do not
    * apply.

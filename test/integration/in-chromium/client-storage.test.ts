@@ -218,6 +218,15 @@ it.each(['first', 'second'] as const)('deletes the stored data at a logout in th
   expect(await databasesOf(storage)).toEqual([]);
 });
 
+it('sends at a logout the commands that an earlier page has stored', async () => {
+  const { first, tabOf, votes, storage } = await storedDesk();
+  first.disconnect();
+  first.run('vote', 't1').catch(ignore);
+  await first.close();
+  await tabOf().client.close({ forget: true });
+  expect([votes(), await databasesOf(storage)]).toEqual([1, []]);
+});
+
 it('sends no command of a tab that has logged out', async () => {
   const { first, tabOf, votes } = await storedDesk();
   const other = tabOf('ada', undefined, { onError: ignore }).client;

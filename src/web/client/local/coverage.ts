@@ -14,6 +14,7 @@ import {
   linksOf,
   Run,
   withoutPauses,
+  type Column,
   type Condition,
   type Included,
   type Link,
@@ -38,6 +39,11 @@ export interface Range {
 /** How much of a range the client is certain to hold: all rows, those up to the given row, or none (undefined). */
 export type Reach = 'all' | Row | undefined;
 
+interface FieldsRead {
+  readonly table: string;
+  readonly fields: readonly string[];
+}
+
 export const compiledRows = cached((selection: Selection) => withoutPauses(compileRows(selection)));
 const textOf = cached<Condition, string>(plainToJson);
 const testOf = cached((condition: Condition) => compileCondition(condition));
@@ -54,10 +60,39 @@ export function fieldsIn(condition: Condition): readonly string[] {
   return 'path' in condition ? condition.path.slice(0, 1) : [];
 }
 
-/** The tables that a selection reads. */
-export const tablesOf = cached((source: Source & Partial<Selection>): readonly string[] => {
-  return [source.table, ...[...(source.with ?? []), ...linksOf(source.where)].flatMap((one) => tablesOf(one))];
+/** The values by which a selection groups or sorts its rows, and those that it measures. */
+export function columnsOf({ group, order = [] }: Partial<Selection>): readonly Column[] {
+  if (group !== undefined) return [...group.keys, ...group.measures].flatMap(({ column }) => column ?? []);
+  return order.map(({ column, path }) => column ?? { via: [], path });
+}
+
+/** The fields that a selection names, with their tables. A table can occur several times. */
+export const readsOf = cached((source: Source & Partial<Selection>): readonly FieldsRead[] => {
+  const { table, where, key, select = [], with: included = [] } = source;
+  const columns = columnsOf(source);
+  const steps = columns.flatMap(({ via, path }) =>
+    [source, ...via].map((one, i) => ({ table: one.table, fields: via[i]?.from ?? path.slice(0, 1) })),
+  );
+  const fields = [key, fieldsIn(where), select, ...included.map(({ from }) => from)].flat();
+  const links = [...included, ...linksOf(where), ...columns.flatMap(({ via }) => via)];
+  return [{ table, fields }, ...steps, ...links.flatMap((link) => readsOf(link))];
 });
+
+/** The tables that a selection reads. */
+export const tablesOf = cached((source: Source): readonly string[] => [
+  ...new Set(readsOf(source).map(({ table }) => table)),
+]);
+
+/** The rows of a source that have a join key. */
+export function rangeOf({ table, where, key: fields }: Source, key: readonly unknown[]): Range {
+  const conditions = conjunctsOf(where);
+  const equalities = conditions.flatMap((one) =>
+    one.kind === 'in' && one.values.length === 1 && one.path.length === 1 && !one.ignoreCase
+      ? [[one.path[0]!, one.values[0]] as const]
+      : [],
+  );
+  return { table, conditions, fixed: Object.fromEntries([...equalities, ...fields.map((name, i) => [name, key[i]])]) };
+}
 
 export function hasLinks(condition: Condition): boolean {
   return linksOf(condition).length > 0;
@@ -171,9 +206,13 @@ export class Coverage {
     return references.find(({ to, fields }) => equalPlain([to, fields, this.#tables.get(to)!.primaryKey], target));
   }
 
+  isWhole(table: string, view: object): boolean {
+    return this.reach({ table, fixed: {} }, view) === 'all';
+  }
+
   /** How much of a range the client holds. @param view includes the effects of the commands run so far */
   reach(range: Range, view: object): Reach {
-    const isWhole = (table: string): boolean => this.reach({ table, fixed: {} }, view) === 'all';
+    const isWhole = (table: string): boolean => this.isWhole(table, view);
     const open = (range.conditions ?? []).filter((one) => !linksOf(one).flatMap(tablesOf).every(isWhole));
     if (open.length === 0 && this.#isKnownByKey(range, view)) return 'all';
     let furthest: Row | undefined;

@@ -1,5 +1,6 @@
 import {
   createStore,
+  equalPlain,
   freezePlain,
   type CoreStore,
   type CoreStoreOptions,
@@ -10,10 +11,12 @@ import { mirrorTable, type MirrorTable, type Row } from '../../protocol/mirror-t
 import type { SyncStart } from '../../protocol/sync.js';
 import { idOfAll, Run, type Selection } from '../../../query/facade.js';
 import type { Synced } from '../client-types.js';
-import { Coverage, tablesOf } from './coverage.js';
+import { Coverage, readsOf, tablesOf } from './coverage.js';
+import { isCovered } from './covered-query.js';
 import { runLocally } from './local-transaction.js';
 import { OptimisticResult, type ChangedRow } from './optimistic-result.js';
 import type { RelatedGroups } from './related-groups.js';
+import { groupedParts } from './split-query.js';
 
 /** A row as the server has it. */
 export interface ServerRow {
@@ -133,7 +136,26 @@ export class LocalStore {
     const { coverage, changes } = this.#overlay!;
     const changesOf = (table: string): Iterable<ChangedRow> => changes.get(table)?.values() ?? [];
     const result = this.store.read((view) => new OptimisticResult(selection, value, view, coverage, changesOf, groups));
-    return { value: result.value, isLoading: !result.isComplete };
+    if (!result.isComplete) return { value: result.value, isLoading: true };
+    const isStale = result.isShort || (groups && groupedParts(selection).some((part) => this.hasChanged(part)));
+    return { value: result.value, isLoading: false, ...(isStale && { isStale }) };
+  }
+
+  /** True if waiting commands have changed a table that a selection reads. */
+  hasChanged(selection: Selection): boolean {
+    const isChange = ({ before, after }: ChangedRow): boolean => !equalPlain(before, after);
+    return tablesOf(selection).some((table) => this.#overlay?.changes.get(table)?.values().some(isChange));
+  }
+
+  /** True if the rows of the synced queries can answer a selection. */
+  covers(selection: Selection, synced: () => SyncedQueries): boolean {
+    // A hidden field looks like a missing one. Its name can be a path, such as `row.cost`.
+    const namesHidden = readsOf(selection).some(({ table, fields }) =>
+      this.#tables.get(table)!.hidden.some((path) => fields.some((field) => `${path}.`.startsWith(`${field}.`))),
+    );
+    if (namesHidden) return false;
+    const { coverage } = (this.#overlay ??= this.#createOverlay(synced()));
+    return this.store.read((view) => isCovered(selection, coverage, view));
   }
 
   #createOverlay({ selections, rowsPerHasFilter }: SyncedQueries): Overlay {

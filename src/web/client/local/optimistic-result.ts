@@ -22,7 +22,7 @@ import {
 } from '../../../query/facade.js';
 import { equalPlain } from '../../../core/facade.js';
 import type { MirrorReference, Row } from '../../protocol/mirror-table.js';
-import { cached, compiledRows, fieldsIn, hasLinks, type Coverage, type Range } from './coverage.js';
+import { cached, compiledRows, fieldsIn, hasLinks, rangeOf, type Coverage, type Range } from './coverage.js';
 import type { RelatedGroups } from './related-groups.js';
 
 /** A row that waiting commands have changed: as the server has it, and as it is now. */
@@ -41,6 +41,8 @@ const referrers = cached(({ table, fields }: MirrorReference): Source => ({ tabl
 /** Determines which part of one query result is certain after optimistic updates. */
 export class OptimisticResult {
   isComplete = true;
+  /** True if a list with a limit may lack rows at its end. */
+  isShort = false;
   readonly value: unknown;
   readonly #run: Run;
   readonly #coverage: Coverage;
@@ -98,6 +100,7 @@ export class OptimisticResult {
     const results = (one ? [value] : value) as readonly Row[];
     const kept = certain.flatMap((row, i) => this.#cutRelated(selection, row, results[i]!) ?? []);
     if (one) return kept[0] ?? null;
+    this.isShort ||= kept.length < limit && (reach !== 'all' || rows.length === limit);
     return kept.length === results.length && kept.every((result, i) => result === results[i]) ? value : kept;
   }
 
@@ -201,14 +204,4 @@ export class OptimisticResult {
 
 function exists(source: Source, key: Key, run: Run): boolean {
   return compiledExists(source)(run, key).length > 0;
-}
-
-function rangeOf({ table, where, key: fields }: Source, key: Key): Range {
-  const conditions = conjunctsOf(where);
-  const equalities = conditions.flatMap((one) =>
-    one.kind === 'in' && one.values.length === 1 && one.path.length === 1 && !one.ignoreCase
-      ? [[one.path[0]!, one.values[0]] as const]
-      : [],
-  );
-  return { table, conditions, fixed: Object.fromEntries([...equalities, ...fields.map((name, i) => [name, key[i]])]) };
 }

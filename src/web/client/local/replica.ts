@@ -121,7 +121,7 @@ export class ClientReplica {
       throw new Error('the trial has ended');
     };
     try {
-      return this.local.applyOptimistic(body, command.at, this.#syncedQueries);
+      return this.local.applyOptimistic(body, command.at, this.syncedQueries);
     } catch (error) {
       return error;
     }
@@ -146,7 +146,7 @@ export class ClientReplica {
   #applyOptimistic(command: QueuedCommand): void {
     const { commands, options } = this.#parts;
     try {
-      this.local.applyOptimistic((tx) => commands.run(command, tx), command.at, this.#syncedQueries);
+      this.local.applyOptimistic((tx) => commands.run(command, tx), command.at, this.syncedQueries);
       this.#reasons.delete(command);
     } catch (error) {
       const reason = error instanceof NeedsServer ? error.message : `it fails on the client: ${messageOf(error)}`;
@@ -157,7 +157,7 @@ export class ClientReplica {
     }
   }
 
-  readonly #syncedQueries = (): SyncedQueries => {
+  readonly syncedQueries = (): SyncedQueries => {
     const { subscriptions = [], served = [], stream } = this.state ?? {};
     const selections = subscriptions.flatMap((one, i) => (served[i] === 'rows' && this.#parts.selectionOf(one)) || []);
     // A state that memoir 0.3 has stored has no `stream`, and only one row for each filter.

@@ -35,6 +35,11 @@ export function hasGroups({ group, with: included }: Selection): boolean {
   return group !== undefined || included.some(hasGroups);
 }
 
+/** The parts of a selection that have groups or measures. */
+export function groupedParts(selection: Selection): readonly Selection[] {
+  return isRows(selection) ? selection.with.flatMap(groupedParts) : [selection];
+}
+
 function isRows({ group }: Selection): boolean {
   return group === undefined;
 }

@@ -6,7 +6,7 @@
 //   invalid input is then sent under its sequence. So the server refuses it for all tabs, or tells that it has run.
 // - So is a command whose refusal another tab has stored. Otherwise it could run after a restore of the server.
 
-import { type Position } from '../../../core/facade.js';
+import { settlesWithin, type Position } from '../../../core/facade.js';
 import { CONFIRM, type CommandsRequest, type CommandsResponse } from '../../protocol/commands.js';
 import type { Refusal } from '../../../features/sessions/outcomes.js';
 import { readWire } from '../../protocol/wire-values.js';
@@ -22,6 +22,9 @@ const REQUEST_COMMANDS_MAX = 256;
 
 /** How long another open tab has to send its commands itself, in ms. */
 const HEAD_START_MS = 1000;
+
+/** How long a flush waits for the next answer of the server, in ms. */
+const FLUSH_MS = 5000;
 
 /** Replaces a command that is given up. Every server knows this name, and refuses this input. */
 const GIVEN_UP = { name: CONFIRM, version: 1, input: 'a command that was given up' };
@@ -45,6 +48,8 @@ export class Sender {
   readonly #givenUp = new WeakMap<QueuedCommand, Refusal>();
   #requestCommandsMax = REQUEST_COMMANDS_MAX;
   #timer: ReturnType<typeof setTimeout> | undefined;
+  #flushed: PromiseWithResolvers<void> | undefined;
+  #answers = 0;
 
   constructor(parts: SenderParts) {
     this.#parts = parts;
@@ -60,7 +65,23 @@ export class Sender {
     else this.#cancelTimer();
   }
 
+  /** Sends the commands of all tabs now. Resolves when none is left, the server stops answering, or at `endFlush`. */
+  async flush(): Promise<void> {
+    const { promise } = (this.#flushed = Promise.withResolvers());
+    this.loop.wake();
+    this.loop.hurry();
+    for (let answers = -1; answers < this.#answers; ) {
+      answers = this.#answers;
+      if (await settlesWithin(FLUSH_MS, promise)) return;
+    }
+  }
+
+  endFlush(): void {
+    this.#flushed?.resolve();
+  }
+
   stop(): void {
+    this.endFlush();
     this.#cancelTimer();
     this.loop.stop();
   }
@@ -81,7 +102,10 @@ export class Sender {
     await storage?.opened;
     signal.throwIfAborted();
     const marked = new Set(this.#next());
-    if (marked.size === 0) return false;
+    if (marked.size === 0) {
+      this.endFlush();
+      return false;
+    }
     for (const command of marked) this.#markAsSent(command);
     await storage?.syncQueue();
     signal.throwIfAborted();
@@ -95,6 +119,7 @@ export class Sender {
       if (queue.keepsRefused && outcomes.some(({ status }) => status === 'rejected')) await storage?.syncQueue();
       signal.throwIfAborted();
       queue.answer(commands, outcomes, this.#givenUp);
+      this.#answers++;
       if (queue.isOwn(commands[0]!)) confirmer.noteAnswer(outcomes);
       this.#requestCommandsMax = Math.min(REQUEST_COMMANDS_MAX, this.#requestCommandsMax + 1);
       const { position, repeated } = outcomes.at(-1)!;

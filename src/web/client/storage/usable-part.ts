@@ -20,7 +20,7 @@ export function usablePart(
     const selection = selectionOf(state.subscriptions[i]!);
     // Only digests tell that a result fits: the rows from which the server has computed it are not stored.
     const isKnown = selection !== undefined && (form === 'rows' || state.digests !== undefined);
-    return isKnown && tablesReadBy(selection).every((table) => unchanged.has(table)) ? form : 'failed';
+    return isKnown && tablesOf(selection).every((table) => unchanged.has(table)) ? form : 'failed';
   });
   const results = Object.fromEntries(Object.entries(state.results).filter(([i]) => served[Number(i)] === 'result'));
   return {
@@ -28,12 +28,4 @@ export function usablePart(
     state: { ...state, served, results, token: '' },
     rows: new Map([...rows].filter(([, { table }]) => unchanged.has(table))),
   };
-}
-
-/** Unlike `tablesOf`, it includes the tables that only an order, a group or a measure reads. */
-function tablesReadBy(selection: Selection): readonly string[] {
-  const { order, group, with: included } = selection;
-  const terms = [...order, ...(group?.keys ?? []), ...(group?.measures ?? [])];
-  const links = terms.flatMap(({ column }) => column?.via ?? []);
-  return [...[selection, ...links].flatMap((one) => tablesOf(one)), ...included.flatMap(tablesReadBy)];
 }

@@ -1,6 +1,6 @@
 import { MemoirError, type Position } from '../../../core/facade.js';
 import type { User } from '../../../features/sessions/caller.js';
-import { compileQuery, createQuery, Run, type Query } from '../../../query/facade.js';
+import { compileQuery, createQuery, Run, type Query, type ServedResult } from '../../../query/facade.js';
 import { toWire } from '../../protocol/wire-values.js';
 import type { Row } from '../access/policy.js';
 import { Rights } from '../access/rights.js';
@@ -30,7 +30,7 @@ const NO_LIMITS = {
 /** Implements `readAs` of a handler. */
 export function readAs({ policy, limits }: ReadParts, readStore: ReadStore) {
   const unlimited = { ...limits, ...NO_LIMITS };
-  return async <A>(user: User, query: Query<A, never>, request: ReadAsOptions = {}): Promise<A> => {
+  return async <A, B>(user: User, query: Query<A, never, B>, request: ReadAsOptions = {}): Promise<ServedResult<A, B>> => {
     // Require a user, or a visitor who is not logged in could read the tables with `read: true`.
     if (!isUser(user))
       throw new MemoirError('OptionInvalid', 'readAs needs a user with an id, as `authenticate` returns it');
@@ -42,7 +42,7 @@ export function readAs({ policy, limits }: ReadParts, readStore: ReadStore) {
       const result = await readStore(user, request, (parts) =>
         at === undefined ? parts.store.read(createQuery(checked.guarded(), query.data)) : resultAt(parts, checked, at),
       );
-      return visibleOf(checked.resultPart(), result) as A;
+      return visibleOf(checked.resultPart(), result) as ServedResult<A, B>;
     } catch (error) {
       throw error instanceof ProblemError ? errorOfProblem(error.problem, error.cause) : error;
     }

@@ -30,6 +30,7 @@ const count = { comments: { measures: { n: 'count' } } } as const;
 const counted = query('articles', { where: { title: { ne: 'draft' } }, select: ['title'], with: count });
 const row = (title: string, n: number) => ({ title, comments: { n } });
 const loaded = (...value: unknown[]) => ({ value, isLoading: false });
+const stale = (...value: unknown[]) => ({ ...loaded(...value), isStale: true });
 
 /** A client that has loaded some queries. Article 1 has two comments, and the draft 2 has one. */
 async function blog(queries: Query<unknown, View<typeof tables>>[], options: object = {}) {
@@ -62,7 +63,7 @@ describe('related measures', () => {
     const { client, run, seen } = await blog([counted]);
     expect(client.peek(query('comments')).value).toEqual([]);
     await run((tx) => [tx.articles.update(1, { title: 'new' }), tx.comments.insert({ id: 9, articleId: 1 })]);
-    expect(seen.all.slice(1)).toEqual([loaded(row('old', 2)), loaded(row('new', 2)), loaded(row('new', 3))]);
+    expect(seen.all.slice(1)).toEqual([loaded(row('old', 2)), stale(row('new', 2)), loaded(row('new', 3))]);
     expect(Object.isFrozen((seen.last().value as object[])[0])).toBe(true);
   });
 
@@ -101,7 +102,7 @@ describe('related measures', () => {
   it('are served as one result if two queries would exceed a limit', async () => {
     const { run, seen } = await blog([counted], { limits: { subscriptionsPerConnection: 1 } });
     await run((tx) => tx.articles.update(1, { title: 'new' }));
-    expect(seen.all.slice(1)).toEqual([loaded(row('old', 2)), loaded(row('new', 2))]);
+    expect(seen.all.slice(1)).toEqual([loaded(row('old', 2)), stale(row('old', 2)), loaded(row('new', 2))]);
   });
 
   it('allow optimistic changes again once other queries have freed enough subscriptions', async () => {

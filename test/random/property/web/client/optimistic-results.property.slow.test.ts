@@ -83,6 +83,16 @@ const queries: Query<readonly unknown[], View<typeof tables>>[] = [
   query('marks', { with: { item: true } }),
   query('marks', { limit: 3, with: { item: { with: { ...counted, owner: true } } } }),
   ...[0, 7, 9].map((id) => query('items', { where: { id } })),
+  query('items'),
+];
+/** The server computes these, unless other queries have brought their rows. */
+const computed: typeof queries = [
+  query('items', { where: low, groupBy: ['list'], measures: { n: 'count' } }),
+  query('items', { where: { list: 0 }, groupBy: ['owner.rank'], measures: { n: 'count' } }),
+  query('items', { orderBy: { rank: 'asc' }, offset: 1, limit: 2 }),
+  query('lists', { where: { $hasNo: { items: low } } }),
+  query('lists', { orderBy: { 'items.$count': 'desc' }, limit: 2 }),
+  query('lists', { with: { items: { measures: { n: 'count' } } } }),
 ];
 
 /** The true result, with each list as short as the one that is shown. */
@@ -99,6 +109,8 @@ const situation = fc.record({
   rows: fc.array(fc.record({ list: listId, rank }), { minLength: 6, maxLength: 12 }),
   marked: fc.array(fc.nat(5), { maxLength: 8 }),
   synced: fc.subarray(queries, { minLength: 1, maxLength: 4 }),
+  measured: fc.subarray(computed, { maxLength: 1 }),
+  askedOffline: fc.subarray([...queries, ...computed], { maxLength: 6 }),
   calls: fc.array(
     fc.record({
       name: fc.constantFrom(...(Object.keys(commands) as (keyof typeof commands)[])),
@@ -113,10 +125,10 @@ const situation = fc.record({
   ),
 });
 
-it('a loaded optimistic result equals the true result after the local commands, or a prefix of it', async () => {
-  const seen = { changed: 0, short: 0, loading: 0 };
+it('a loaded optimistic result equals the true result after the local commands, unless it is stale', async () => {
+  const seen = { changed: 0, short: 0, loading: 0, derived: 0 };
   await fc.assert(
-    fc.property(situation, async ({ ranks, rows, marked, synced, calls }) => {
+    fc.property(situation, async ({ ranks, rows, marked, synced, measured, askedOffline, calls }) => {
       const store = createStore({ tables: { ...tables, ...sessionTables() } });
       store.transact((tx) => {
         ranks.forEach((one, id) => tx.lists.insert({ id, rank: one }));
@@ -128,10 +140,12 @@ it('a loaded optimistic result equals the true result after the local commands, 
       const handler = serve(store, { commands, access, authenticate: () => ({ user }) });
       const fetch = (url: string, init: RequestInit) => handler(new Request(url, init));
       const client = connect({ url: 'http://desk.test', tables, commands, user, fetch });
-      const results = synced.map((one) => watch(client.live(one)));
+      const results = [...synced, ...measured].map((one) => watch(client.live(one)));
       await expect.poll(() => results.some((one) => one.last().isLoading), { interval: 1 }).toBe(false);
       client.disconnect();
       handler.close();
+      const asked = [...synced, ...measured, ...askedOffline];
+      results.push(...askedOffline.map((one) => watch(client.live(one))));
       for (const { name, id, list, rank: newRank } of calls) {
         const input = name.endsWith('List') ? { id: list, rank: newRank } : { id, list, rank: newRank };
         client.run(name, input).catch(() => {});
@@ -145,12 +159,15 @@ it('a loaded optimistic result equals the true result after the local commands, 
           expect(error).toMatchObject({ reason: 'ReferenceViolation' });
           break;
         }
-        for (const [i, one] of synced.entries()) {
-          const [{ value, isLoading }, truth] = [results[i]!.last(), store.read(one)];
-          if (isLoading) seen.loading++;
-          else expect(value).toEqual(shortened(truth, value));
+        for (const [i, one] of asked.entries()) {
+          const [{ value, isLoading, isStale }, truth] = [results[i]!.last(), store.read(one)];
+          const isSynced = asked.indexOf(one) < synced.length + measured.length;
+          if (isLoading && isSynced) seen.loading++;
+          if (!isLoading && !isSynced) seen.derived++;
+          if (!isLoading && !isStale) expect(value).toEqual(truth);
+          if (!isLoading && !computed.includes(one)) expect(value).toEqual(shortened(truth, value));
           // Only a limit can make a list short.
-          if (!isLoading && !one.key.includes('limit')) expect(value).toEqual(truth);
+          if (!isLoading && !computed.includes(one) && !one.key.includes('limit')) expect(value).toEqual(truth);
           if (!isLoading && value.length < truth.length) seen.short++;
           if (!isLoading && results[i]!.all.length > 2) seen.changed++;
         }
@@ -159,6 +176,6 @@ it('a loaded optimistic result equals the true result after the local commands, 
     }),
     { numRuns: runs(1500) },
   );
-  expect(Math.min(seen.short, seen.loading)).toBeGreaterThan(0);
+  expect(Math.min(seen.short, seen.loading, seen.derived)).toBeGreaterThan(0);
   expect(seen.changed).toBeGreaterThan(seen.loading);
 });
