@@ -145,12 +145,13 @@ export class Subscriptions {
       if (entry?.live !== live) continue;
       const last = live.results.value;
       live.hasLoaded = mayKeep && (live.hasLoaded === true || !last.isLoading);
+      const answered = this.#resultOf(live.query, () => live.value);
       // A query that has failed, but not ended, waits for the build of a projection.
       const isWaiting = askedFor(entry).some(({ key }) => state?.served[this.#indexes.get(key) ?? -1] === 'failed');
-      if (live.hasLoaded && isWaiting) continue;
+      if (answered === undefined && live.hasLoaded && isWaiting) continue;
       // An update that was on its way can drop the rows of a query that has just got a new subscriber.
       const isDropped = live.hasLoaded && !this.#indexes.has(live.query.key) && !this.#groupsOf(live.query);
-      const next = this.#resultOf(live.query, () => live.value) ?? loading(isDropped ? last.value : live.value);
+      const next = answered ?? loading(isDropped ? last.value : live.value);
       const value = equalPlain(last.value, next.value) ? last.value : next.value;
       const hasOtherFlags = next.isLoading !== last.isLoading || next.isStale !== last.isStale;
       if (value !== last.value || hasOtherFlags) live.results.next({ ...next, value });

@@ -7,6 +7,7 @@ import { describe, expect, it } from 'vitest';
 
 import { SimulatedDisk } from '../../support/logs/simulated-disk.js';
 import { SimulatedHost } from '../../support/logs/simulated-host.js';
+import { olderRules } from '../../support/stores/older-rules.js';
 
 const Order = t.strict({ id: t.string, lines: t.array(t.strict({ cents: t.bigint })) });
 const tables = {
@@ -81,6 +82,17 @@ describe.each(['development', 'production'] as const)('in %s, JSON.stringify giv
     });
     for (const text of [result, JSON.stringify(store.stream('a').read())])
       expect(JSON.parse(text)).toMatchObject([{ position: 1, data: order }]);
+  });
+
+  it.each([0, 1])('an empty object in an entry under version %i of the outcome rules', (version) => {
+    const store = createStore({ tables, events: { Ordered: Order }, mode, ...olderRules({ version }) });
+    const { result } = store.transact((tx) => {
+      tx.orders.insert(order);
+      tx.visits.insert({ id: 'v', at: new Date(0) });
+      tx.emit('Ordered', order, { stream: 'a' });
+      return JSON.stringify([tx.orders.scan(), tx.visits.scan(), tx.stream('a').read()]);
+    });
+    expect(result).toBe('[{},{},{}]');
   });
 
   it('an error for a scan whose view is closed', () => {

@@ -119,6 +119,9 @@ export const syncedClients = feature({
         const shown = () => queries.map((query) => client.peek(query));
         await until('the client catches up', () => errors.length > 0 || equalPlain(shown(), expected));
         expectMatch('what a client shows', errors[0] ?? shown(), expected);
+        const count = queryOn(world.tables).parse({ from: 'people', measures: { n: 'count' } }) as Query;
+        const counted = { value: { n: expected[0]!.value.length }, isLoading: false };
+        expectMatch('a count that only the synced rows answer', client.peek(count), counted);
         const read = await Promise.all(queries.map((query) => handler!.readAs({ id: 'ada' }, query)));
         expectMatch('what the server reads as the user', read, visibleIn(world.model.last.state));
         tookEffect();
