@@ -114,17 +114,17 @@ describe('in a file with tabs', () => {
     expect(await namesIn(tsvOf(names), '--quotes', 'csv')).toEqual(unquoted);
   });
 
-  it.each([
-    '"id"\t"name"\r\n"1"\t"Ada"\r\n',
-    'id\t"name\n"\r\n1\tAda\r\n',
-    '"Staff\nof March"\nid\tname\n1\tAda\n',
-  ])('a quoted header or title needs --quotes: %j', async (text) => {
-    await expect(namesIn(text)).rejects.toThrow('--quotes csv');
-    expect(await namesIn(text, '--quotes', 'csv')).toEqual(['Ada']);
-  });
+  it.each(['"id"\t"name"\r\n"1"\t"Ada"\r\n', 'id\t"name\n"\r\n1\tAda\r\n', '"Staff\nof March"\nid\tname\n1\tAda\n'])(
+    'a quoted header or title needs --quotes: %j',
+    async (text) => {
+      await expect(namesIn(text)).rejects.toThrow('--quotes csv');
+      expect(await namesIn(text, '--quotes', 'csv')).toEqual(['Ada']);
+    },
+  );
 
   it('one column is read as TSV if the name of the file says so', () => {
-    const separatorOf = (name: string) => findHeader('id\r\n"a\r\n', columnsOf(schemaOf({})), { map: new Map() }, name).separator;
+    const separatorOf = (name: string) =>
+      findHeader('id\r\n"a\r\n', columnsOf(schemaOf({})), { map: new Map() }, name).separator;
     expect(['ids.tsv', 'ids.csv'].map(separatorOf)).toEqual(['\t', ',']);
   });
 

@@ -16,7 +16,10 @@ import { assertObject, toData, type Fields, type QueryLimits } from './language/
 import { createQuery, dataMembers, type Query, type ServedResult } from './query.js';
 
 /** A query with parameters: a function from their values to a query. */
-export interface QueryTemplate<P, A = unknown, V = object, Served = unknown> extends Pick<Query, 'data' | 'key' | 'toJSON'> {
+export interface QueryTemplate<P, A = unknown, V = object, Served = unknown> extends Pick<
+  Query,
+  'data' | 'key' | 'toJSON'
+> {
   /** @throws `OptionInvalid` if a value is missing or does not fit its field */
   (params: P): Query<A, V, Served>;
 }
@@ -79,7 +82,12 @@ export interface QueryBuilder<S extends Tables, X = unknown> {
       NoInfer<Options<Definitions<S, X>, N, O>>,
       Suggested<O, Completions<Definitions<S, X>, N, O>, Inferred>
     >,
-  ): Built<Definitions<S, X>, Result<Definitions<S, X>, N, O>, ServedOf<S, X, N, O>, ParamsOf<Findings<O, Options<Definitions<S, X>, N, O>>>>;
+  ): Built<
+    Definitions<S, X>,
+    Result<Definitions<S, X>, N, O>,
+    ServedOf<S, X, N, O>,
+    ParamsOf<Findings<O, Options<Definitions<S, X>, N, O>>>
+  >;
   /**
    * Validates the `data` of a query, for example from a request, and returns the query.
    * @throws `OptionInvalid` with the reason `QueryInvalid` or `QueryTooLarge`; `TokenInvalid` for a cursor

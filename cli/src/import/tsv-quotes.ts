@@ -1,4 +1,4 @@
-// In TSV, a quote is data (IANA text/tab-separated-values). But spreadsheets save files with tabs and the quotes of CSV.
+// In TSV, a quote is data (IANA text/tab-separated-values). But spreadsheets save TSV with the quotes of CSV.
 // The two readings differ only if a cell is quoted as in CSV, so a file with such a cell needs the option `--quotes`.
 
 import { EXIT, Failure } from '../failure.js';

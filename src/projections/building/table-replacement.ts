@@ -70,7 +70,6 @@ export const HEAD_SCOPE: ReadContext = {
   assertOpen: () => {},
   readSet: undefined,
   filterRows: Infinity,
-  warn: () => {},
 };
 
 /** The projections, with the one of the same name replaced. */

@@ -205,7 +205,10 @@ export interface Client<S extends Tables, C> extends Disposable {
    * Asks the server for a page of a query with a `limit`: its `rows`, and the cursors `next` and `previous`. To get
    * those pages, pass `next` as the option `after` of the query, or `previous` as `before`.
    */
-  query<A, B = unknown>(query: Query<A, View<S>, B>, options: ServerQueryOptions & { readonly page: true }): Promise<QueryPage<ServedResult<A, B>>>;
+  query<A, B = unknown>(
+    query: Query<A, View<S>, B>,
+    options: ServerQueryOptions & { readonly page: true },
+  ): Promise<QueryPage<ServedResult<A, B>>>;
   /**
    * Asks the server for the result of a query, once.
    *

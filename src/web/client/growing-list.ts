@@ -28,7 +28,9 @@ export type ListSource<V> =
   | { readonly head: number; read(query: (view: V) => never): unknown };
 
 /** The rows that a source gives for a query. A client's are subject to access rules. */
-export type ListOf<From, R, Served> = From extends { readonly peek: unknown } ? ServedResult<readonly R[], Served> : readonly R[];
+export type ListOf<From, R, Served> = From extends { readonly peek: unknown }
+  ? ServedResult<readonly R[], Served>
+  : readonly R[];
 
 type Rows = readonly unknown[];
 

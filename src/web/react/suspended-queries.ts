@@ -62,8 +62,7 @@ class SuspendedQuery {
       const subscription = source.live().subscribe({
         next: ({ isLoading }) => void (isLoading || settle()),
         error: (error: unknown) => settle({ error }),
-        complete: () =>
-          this.isLoaded ? end() : settle({ error: closedError() }),
+        complete: () => (this.isLoaded ? end() : settle({ error: closedError() })),
       });
       this.#resources.add(subscription);
     });

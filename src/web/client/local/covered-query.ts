@@ -4,7 +4,7 @@ import { compileKey, compileOrder, linksOf, Run, type Selection } from '../../..
 import { isPlainList, isServedAsRows } from '../../protocol/served-form.js';
 import { cached, columnsOf, compiledRows, rangeOf, tablesOf, type Coverage } from './coverage.js';
 
-type Key = Parameters<ReturnType<typeof compiledRows>>[1];
+type Key = NonNullable<Parameters<ReturnType<typeof compiledRows>>[1]>;
 
 /** The tables that a selection reaches through its condition, order and groups. */
 const joinedTables = cached((selection: Selection): readonly string[] =>
@@ -13,7 +13,7 @@ const joinedTables = cached((selection: Selection): readonly string[] =>
 
 /** @param view includes the effects of the waiting commands */
 export function isCovered(query: Selection, coverage: Coverage, view: object): boolean {
-  // Rows need only be covered on the server's state, since `OptimisticResult` finds the gaps that commands open in them.
+  // Rows need only be covered on the server's state, since `OptimisticResult` finds the gaps that commands open.
   const asRows = isServedAsRows(query);
   const run = asRows ? coverage.server : new Run(view);
 

@@ -70,7 +70,7 @@ export class Sender {
     const { promise } = (this.#flushed = Promise.withResolvers());
     this.loop.wake();
     this.loop.hurry();
-    for (let answers = -1; answers < this.#answers; ) {
+    for (let answers = -1; answers < this.#answers;) {
       answers = this.#answers;
       if (await settlesWithin(FLUSH_MS, promise)) return;
     }

@@ -30,7 +30,11 @@ const NO_LIMITS = {
 /** Implements `readAs` of a handler. */
 export function readAs({ policy, limits }: ReadParts, readStore: ReadStore) {
   const unlimited = { ...limits, ...NO_LIMITS };
-  return async <A, B>(user: User, query: Query<A, never, B>, request: ReadAsOptions = {}): Promise<ServedResult<A, B>> => {
+  return async <A, B>(
+    user: User,
+    query: Query<A, never, B>,
+    request: ReadAsOptions = {},
+  ): Promise<ServedResult<A, B>> => {
     // Require a user, or a visitor who is not logged in could read the tables with `read: true`.
     if (!isUser(user))
       throw new MemoirError('OptionInvalid', 'readAs needs a user with an id, as `authenticate` returns it');

@@ -113,7 +113,9 @@ describe('a mounted inspector', () => {
   }
 
   const statusesAt = (port: string, headers = {}) =>
-    Promise.all(['/', '/schema', '/rows?table=tasks'].map(async (path) => (await send(port, path, { headers })).status));
+    Promise.all(
+      ['/', '/schema', '/rows?table=tasks'].map(async (path) => (await send(port, path, { headers })).status),
+    );
 
   it('answers no request without `allow`, even while `serveInspector` serves the same handler', async () => {
     const handler = inspector(createInspectedStore());
@@ -130,7 +132,9 @@ describe('a mounted inspector', () => {
     const port = await listen(inspector(store, { allow, allowUndo: true }));
     expect(await statusesAt(port, { 'x-role': 'admin' })).toEqual([200, 200, 200]);
     expect(await statusesAt(port, { 'x-role': 'guest' })).toEqual([403, 403, 403]);
-    expect([(await send(port, '/undo?offset=3', { method: 'POST', headers: WRITE })).status, store.head]).toEqual([403, 3]);
+    expect([(await send(port, '/undo?offset=3', { method: 'POST', headers: WRITE })).status, store.head]).toEqual([
+      403, 3,
+    ]);
     const returnsObject = await listen(inspector(store, { allow: (() => ({ isAdmin: false })) as never }));
     expect(await statusesAt(returnsObject)).toEqual([403, 403, 403]);
   });

@@ -87,7 +87,8 @@ describe('a filter', () => {
       const stored = { id: 'missing', prio: null, 'a.b': null, home: null, work: {}, stops: [], byName: {}, any: null };
       const missing = ['assignee', 'both', 'home.city', 'work.zip', 'stops.0', 'stops.0.city', 'byName.x', 'any.x'];
       for (const field of missing) expect(parse(`${field} is missing`)(stored), field).toBe(true);
-      for (const field of ['prio', 'a.b', 'home', 'any', ...missing]) expect(parse(`${field} is null`)(stored), field).toBe(true);
+      for (const field of ['prio', 'a.b', 'home', 'any', ...missing])
+        expect(parse(`${field} is null`)(stored), field).toBe(true);
       expect(parse("id = 'missing' and id != 'null' and id is not null")(stored)).toBe(true);
     });
   });

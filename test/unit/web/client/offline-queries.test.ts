@@ -11,7 +11,11 @@ const red = query('tickets', { where: { team: 'red' } });
 const redCount = query('tickets', { where: { team: 'red' }, measures: { n: 'count' } });
 const firstTwo = query('tickets', { orderBy: { rank: 'asc' }, limit: 2 });
 const comments = query('comments');
-const withCounts = query('tickets', { where: { team: 'red' }, select: ['id'], with: { comments: { measures: { n: 'count' } } } });
+const withCounts = query('tickets', {
+  where: { team: 'red' },
+  select: ['id'],
+  with: { comments: { measures: { n: 'count' } } },
+});
 
 /** A client that has synced some queries, and has then gone offline. */
 async function offline(queries: readonly DeskQuery[], user = 'ada') {
