@@ -6,7 +6,7 @@ import { growingList } from '../../../../src/entries/client.js';
 import { query, servedDesk, watch, type Link } from '../../../support/servers/synced-desk.js';
 
 const CLOSED = { code: 'StoreClosed' };
-const first = query('tickets', { limit: 1 });
+const page = query('tickets', { limit: 1 });
 
 /** An online client whose commands take the given way. */
 async function online(link: (send: () => Promise<Response>) => Promise<Response>) {
@@ -39,19 +39,20 @@ describe('a logout', () => {
 
   it('waits as long as the server answers, and then gives up', async () => {
     const held: (() => void)[] = [];
-    const { client, votes } = await online((send) => new Promise<void>((resolve) => held.push(resolve)).then(send));
+    const { client, vote, votes } = await online((send) => new Promise<void>((resolve) => held.push(resolve)).then(send));
+    const first = vote();
+    await expect.poll(() => held.length, { interval: 1 }).toBe(1);
+    const second = vote();
     useFakeTimers();
-    for (let i = 0; i < 600; i++) client.run('move', { id: 't1', team: `team ${i}` }).catch(() => {});
     const closing = client.close({ forget: true });
-    for (const left of [344, 88]) {
-      await vi.advanceTimersByTimeAsync(4000);
-      held.shift()!();
-      while (client.status.waiting.length > left && client.status.connection !== 'closed') await sleep(1);
-      expect(client.status.connection).toBe('online');
-    }
-    await vi.advanceTimersByTimeAsync(10_000);
+    await vi.advanceTimersByTimeAsync(4000);
+    held[0]!();
+    while (held.length < 2) await vi.advanceTimersByTimeAsync(0);
+    await vi.advanceTimersByTimeAsync(4000);
+    expect(client.status.connection).toBe('online');
+    await vi.advanceTimersByTimeAsync(2000);
     await closing;
-    expect([client.status.waiting.length, votes()]).toEqual([88, 0]);
+    expect([await first, await second, votes()]).toMatchObject([1, CLOSED, 1]);
   });
 
   it('does not wait without a network', async () => {
@@ -89,11 +90,11 @@ describe('a logout', () => {
 it('a closed client completes its open queries, and fails later ones', async () => {
   const { client } = await online((send) => send());
   const complete = vi.fn<() => void>();
-  client.live(first).subscribe({ complete });
+  client.live(page).subscribe({ complete });
   await client.close();
   expect(complete).toHaveBeenCalledOnce();
-  const later = [watch(client.live(first)), watch(growingList(client, first)), watch(client.history('tickets', 't1'))];
+  const later = [watch(client.live(page)), watch(growingList(client, page)), watch(client.history('tickets', 't1'))];
   expect(later.map(({ error }) => error)).toMatchObject([CLOSED, CLOSED, CLOSED]);
-  expect(() => client.peek(first)).toThrow(expect.objectContaining(CLOSED));
-  await expect(client.query(first)).rejects.toMatchObject(CLOSED);
+  expect(() => client.peek(page)).toThrow(expect.objectContaining(CLOSED));
+  await expect(client.query(page)).rejects.toMatchObject(CLOSED);
 });

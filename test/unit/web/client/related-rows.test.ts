@@ -78,9 +78,9 @@ describe('related measures', () => {
     void run((tx) => tx.articles.insert(article(3, 'new')));
     expect(seen.last()).toEqual(loaded(row('old', 2), row('new', 0)));
     const commenting = run((tx) => tx.comments.insert({ id: 9, articleId: 3 }));
-    expect(seen.last()).toEqual(loaded(row('old', 2), row('new', 0)));
+    expect(seen.last()).toEqual(stale(row('old', 2), row('new', 0)));
     await commenting;
-    expect(seen.all.slice(3)).toEqual([loaded(row('old', 2), row('new', 1))]);
+    expect(seen.all.slice(4)).toEqual([loaded(row('old', 2), row('new', 1))]);
   });
 
   it('are loading for a row that a command moves into the list', async () => {
@@ -102,7 +102,7 @@ describe('related measures', () => {
   it('are served as one result if two queries would exceed a limit', async () => {
     const { run, seen } = await blog([counted], { limits: { subscriptionsPerConnection: 1 } });
     await run((tx) => tx.articles.update(1, { title: 'new' }));
-    expect(seen.all.slice(1)).toEqual([loaded(row('old', 2)), stale(row('old', 2)), loaded(row('new', 2))]);
+    expect(seen.all.slice(1)).toEqual([loaded(row('old', 2)), loaded(row('new', 2))]);
   });
 
   it('allow optimistic changes again once other queries have freed enough subscriptions', async () => {
