@@ -94,13 +94,12 @@ describe.each([
   { release: '0.4', commit: '81871ed', queued: [...QUEUED, 'undone', 'memoir.undo'] },
   { release: '0.12', commit: 'e1a2723', queued: [...QUEUED, 'undone', 'memoir.undo'] },
   { release: '0.13', commit: '1f6edc7', queued: [...QUEUED, 'undone', 'memoir.undo'] },
-])('the storage that memoir $release has written', ({ release, commit, queued }) => {
+])('the storage that memoir $release has written', ({ commit, queued }) => {
   it('shows its rows and results offline, with its commands on top', async () => {
     const { errors, open } = await setUp(commit);
     // An undo has no effect before the server has run it.
     const cards = loaded([{ id: 'card', marks: ['confirmed', ...queued.filter((one) => one !== 'memoir.undo')] }]);
-    // 0.3 has stored no digest of its tables, so nothing tells that a result of the server still fits.
-    const count = release === '0.3' ? { value: { count: 2 }, isLoading: true } : loaded({ count: 2 });
+    const count = loaded({ count: 2 });
     // The second page shows that the first has lost nothing.
     for (let i = 0; i < 2; i++) {
       const { page, shown, waiting } = await open();
