@@ -39,7 +39,9 @@ describe('a logout', () => {
 
   it('waits as long as the server answers, and then gives up', async () => {
     const held: (() => void)[] = [];
-    const { client, vote, votes } = await online((send) => new Promise<void>((resolve) => held.push(resolve)).then(send));
+    const { client, vote, votes } = await online((send) =>
+      new Promise<void>((resolve) => held.push(resolve)).then(send),
+    );
     const first = vote();
     await expect.poll(() => held.length, { interval: 1 }).toBe(1);
     const second = vote();
