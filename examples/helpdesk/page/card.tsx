@@ -1,11 +1,11 @@
-import type { ResultOf } from 'memoir/query';
+import type { ServedResultOf } from 'memoir/query';
 import { memo } from 'react';
 
 import type { board } from '../queries.ts';
 import { nameOf } from './agent.ts';
 import { AnswerForm, type Draft } from './answer-form.tsx';
 
-export type Ticket = ResultOf<typeof board>[number];
+export type Ticket = ServedResultOf<typeof board>[number];
 type Action<More = unknown> = (input: { ticket: number } & More) => unknown;
 
 interface CardProps {
@@ -32,7 +32,7 @@ export const Card = memo(function Card({ ticket, viewer, isWaiting, draft, onDra
   return (
     <article aria-label={subject} className={isWaiting ? 'waiting' : undefined}>
       <small>
-        #{id} · {customer.email}
+        #{id} · {customer?.email}
       </small>
       <h4>{subject}</h4>
       <p>{messages[0]?.text}</p>

@@ -150,7 +150,7 @@ describe.each(['4', '5'].flatMap((format) => [avro, json].map((codec) => [format
     it.each([
       ['its snapshot', true],
       ['only its log', false],
-    ])('is read completely from %s, and continued in its format', async (_, withSnapshot) => {
+    ])('is read completely from %s, and continued in the current format', async (_, withSnapshot) => {
       const dir = join(folder, `streams-${format}-${name}-${withSnapshot}`);
       cpSync(join(golden, `streams-${format}`, name), dir, { recursive: true });
       const filesOf = (kind: string) => readdirSync(dir).filter((file) => file.startsWith(kind));
@@ -164,8 +164,8 @@ describe.each(['4', '5'].flatMap((format) => [avro, json].map((codec) => [format
       await store.saveSnapshot();
       store.check();
       await store.close();
-      const formatOf = (file: string) => /memoir\.format.(\d)/s.exec(readFileSync(join(dir, file), 'latin1'))![1];
-      expect(new Set(filesOf('log-').map(formatOf))).toEqual(new Set([format]));
+      const formatOf = (file: string) => /memoir\.format.(\d+)/s.exec(readFileSync(join(dir, file), 'latin1'))![1];
+      expect(filesOf('log-').map(formatOf).at(-1)).toBe('10');
       expect(new Set(filesOf('snapshot-').map(formatOf))).toEqual(new Set(['4']));
       expect(await fileLog({ dir, codec }).verify()).toMatchObject({ isWhole: true });
     });

@@ -55,9 +55,9 @@ it.each([avro, json])(
   },
 );
 
-it('a folder has a format that 0.3 refuses from its first timer on', async () => {
+it('a folder with timers has formats that 0.3 refuses', async () => {
   const log = fileLog({ dir: releaseFolder().dir });
   await writeTimers(log);
   const { files } = await log.inspect();
-  expect(files.map(({ format }) => format)).toEqual(['2', '6', '6']);
+  expect(files.map(({ format }) => format)).toEqual(['10', '10', '6']);
 });

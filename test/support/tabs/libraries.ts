@@ -55,7 +55,8 @@ export function bundle(contents: string, resolveDir = join(root, 'src/entries'))
     bundle: true,
     format: 'cjs',
     target: 'esnext',
-    external: Object.keys(PACKAGES),
+    // Only a node loads Avro, and the package replaces that file in browsers.
+    external: [...Object.keys(PACKAGES), '*/folder-codec.js'],
     write: false,
   });
   return outputFiles[0]!.text;
