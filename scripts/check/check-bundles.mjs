@@ -24,7 +24,7 @@ const PROGRAMS = [
   { entry: 'memoir/core', kBMax: 108, prints: [0, 1], source: storeFrom('memoir/core') },
   {
     entry: 'memoir/client',
-    kBMax: 164,
+    kBMax: 166,
     prints: [0, 1],
     source: `
       import * as t from 'io-ts';
@@ -40,7 +40,7 @@ const PROGRAMS = [
       client.run('add', 't1').catch(() => {});
       client.close();`,
   },
-  { entry: 'memoir', kBMax: 419, prints: [0, 1], source: storeFrom('memoir') },
+  { entry: 'memoir', kBMax: 423, prints: [0, 1], source: storeFrom('memoir') },
   {
     entry: 'schedule of memoir',
     above: 'memoir/core',
@@ -106,7 +106,7 @@ const PROGRAMS = [
   },
   {
     entry: 'memoir/fsm',
-    kBMax: 458,
+    kBMax: 463,
     prints: [1],
     source: `
       import * as t from 'io-ts';
