@@ -100,7 +100,7 @@ export { summarizeSnapshot } from '../features/state-machines/snapshot-summary.j
 export { asChunks } from '../codecs/bytes/byte-arrays.js';
 export type { NodeFolder } from '../log/stored/node-log.js';
 export { erasedBeforeIn } from '../log/system-catalog/erasures.js';
-export { keepingMirrors, type ErasableMirror, type RedactEvent } from '../features/erasure/storage/mirrors.js';
+export { keepingMirrors, type RedactEvent } from '../features/erasure/storage/mirrors.js';
 export { checkErasure, ERASE_OPTIONS } from '../features/erasure/targets/plan-erasure.js';
 export type { ErasedRow, EraseOptions, ErasureReceipt } from '../features/erasure/erasure-types.js';
 export { copyHistory, readWhole } from './node/copy-history.js';

@@ -120,7 +120,7 @@ function definer(wrap: (handler: AnyHandler) => AnyHandler) {
     const input = inputOf(schema);
     const allowed = wrap(withAllow(handler as AnyHandler, (options as { readonly allow?: unknown }).allow));
     const guarded = underRules(allowed, input);
-    givenHandlers.set(guarded, handler);
+    givenHandlers.set(guarded, underRules(handler as AnyHandler, input));
     return { ...input, handler: guarded, options: withOutputCodecs(options) } as never;
   };
 }

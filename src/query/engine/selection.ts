@@ -62,7 +62,7 @@ export function project({ select, with: included }: Selection, row: Row, related
   const result: Record<string, unknown> = select === undefined ? { ...row } : {};
   for (const field of select ?? []) {
     const value = getOwn(row, field);
-    if (value !== undefined) setOwn(result, field, value);
+    if (value !== undefined || Object.hasOwn(row, field)) setOwn(result, field, value);
   }
   for (let i = 0; i < included.length; i++) setOwn(result, included[i]!.name, related[i]);
   return result;

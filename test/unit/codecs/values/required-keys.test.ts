@@ -8,7 +8,7 @@ import { z } from 'zod';
 import { shapeOf } from '../../../../src/codecs/shapes/shape-from-codec.js';
 import { commandOn } from '../../../../src/entries/commands.js';
 import { createFsm } from '../../../../src/entries/fsm.js';
-import { bytes, createStore, projection, table } from '../../../../src/entries/index.js';
+import { bytes, createStore, projection, schedule, table } from '../../../../src/entries/index.js';
 import { queryOn } from '../../../../src/entries/query.js';
 
 const Note = t.union([t.string, t.undefined]);
@@ -157,6 +157,43 @@ describe('a state machine', () => {
     expect(propose(fsm.encode(name, order).fill(4, 0, 1))).toMatchObject(old);
     for (const data of fsm.setupEntries({ upgrade: true })) propose(data);
     expect(propose(fsm.encode(name, order))).toMatchObject({ status: 'accepted', value: true });
+  });
+});
+
+describe('the keys that a codec requires', () => {
+  it('may be undefined inside plain data that a fold writes, and are in the argument of its update', () => {
+    const Parcel = t.strict({ id: t.string, memo: Note, shipments: nonEmptyArray(Shipment) });
+    const valid: boolean[] = [];
+    const copies = projection({
+      name: 'copies',
+      events: { Packed: Parcel },
+      tables: { parcels: table(Parcel, { primaryKey: 'id' }) },
+      on: {
+        Packed(tx, { data }) {
+          tx.parcels.put(data);
+          tx.parcels.update(data.id, (row) => (valid.push(Parcel.is(row)), row));
+        },
+      },
+    });
+    const store = createStore({ events: { Packed: Parcel }, projections: [copies] });
+    store.transact((tx) => tx.emit('Packed', { id: 'p', memo: undefined, shipments: [order.shipment] }));
+    expect(new Set(valid)).toEqual(new Set([true]));
+  });
+
+  it('are in the input of a command that a timer runs', async () => {
+    const valid: boolean[] = [];
+    const remind = commandOn({})(Order, (_, input) => void valid.push(Order.is(input)));
+    const store = createStore({ events, commands: { remind }, timers: 'manual' });
+    store.transact((tx) => void schedule(tx, remind, order, { at: 0 }));
+    await store.fireTimers();
+    expect(new Set(valid)).toEqual(new Set([true]));
+  });
+
+  it('are in the fields that a query selects', () => {
+    const store = createStore({ tables });
+    store.transact((tx) => tx.orders.insert(order));
+    const query = queryOn(tables)('orders', { select: ['id', 'memo'] });
+    expect(store.read(query)).toStrictEqual([{ id: 'o1', memo: undefined }]);
   });
 });
 

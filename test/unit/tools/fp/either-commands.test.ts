@@ -7,7 +7,15 @@ import { connect } from '../../../../src/entries/client.js';
 import { commandOn, Rejection } from '../../../../src/entries/commands.js';
 import { eitherDecider, eitherHandler, tryDecideOn, tryTransact } from '../../../../src/entries/fp.js';
 import { createFsm, openNode } from '../../../../src/entries/fsm.js';
-import { createStore, decideOn, table, type FactOf, type MemoirError } from '../../../../src/entries/index.js';
+import {
+  createStore,
+  decideOn,
+  listTimers,
+  schedule,
+  table,
+  type FactOf,
+  type MemoirError,
+} from '../../../../src/entries/index.js';
 import { queryOn } from '../../../../src/entries/query.js';
 import { serve, sessionTables } from '../../../../src/entries/server.js';
 import { simulateNodes, specificationOf } from '../../../../src/entries/testing.js';
@@ -86,6 +94,13 @@ describe('a left that is an Error with a tag', () => {
     expect([refusal.code, refusal.message, refusal.cause]).toEqual(['Left', 'NotReserved', undefined]);
     expect(refusal.data).toStrictEqual({ _tag: 'NotReserved', order: 'o1' });
     expect(store.now().seats.size).toBe(0);
+  });
+
+  it('does not park the timer that runs the command', async () => {
+    const store = createStore({ tables: own, events, commands: tagged, timers: 'manual', onError() {} });
+    store.transact((tx) => void schedule(tx, tagged.left, null, { at: 0 }));
+    await store.fireTimers();
+    expect(listTimers(store.now())).toEqual([]);
   });
 
   it.each([
