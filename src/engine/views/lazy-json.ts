@@ -1,3 +1,5 @@
+import { MemoirError } from '../../platform/errors.js';
+
 /** What `JSON.stringify` makes of a lazy read of rows or events. Before version 2 of the outcome rules, it is `{}`. */
 export function lazyAsJson(items: Iterable<unknown>, rulesVersion = Infinity): object {
   return rulesVersion >= 2 ? [...items] : {};
@@ -20,4 +22,9 @@ export class LazyItems<A> implements Iterable<A> {
   toJSON(): object {
     return lazyAsJson(this.#items, this.#rulesVersion);
   }
+}
+
+/** The `toJSON` of an asynchronous read, which would otherwise silently become `{}`. @throws `LazyResult` */
+export function refuseJson(): never {
+  throw new MemoirError('LazyResult', 'this read is asynchronous: collect it with `await Array.fromAsync(…)`');
 }

@@ -1,6 +1,7 @@
 // A stream's own reads are synchronous, because transactions use them. On a shared log, such a read can need events
 // that only the database has. It is then interrupted, the events are loaded, and the read runs again.
 
+import { refuseJson } from '../../engine/views/lazy-json.js';
 import type { AnyStreamEvent, StreamRange } from '../../log/events/event-stream-types.js';
 import { unlessAborted, type Abort } from '../../platform/async/abort.js';
 import type { Steps } from '../../platform/async/steps.js';
@@ -44,7 +45,8 @@ export class AsyncStream {
   read({ signal, ...range }: StreamRange & ReadOptions = {}): AsyncIterable<AnyStreamEvent> {
     const { limit } = spanOf(range, this.head);
     const reads = new EventReads(this.#parts, this.#open.logged, signal);
-    return { [Symbol.asyncIterator]: () => this.#events(reads, { ...range, limit }) };
+    const events = { [Symbol.asyncIterator]: () => this.#events(reads, { ...range, limit }), toJSON: refuseJson };
+    return events;
   }
 
   async #findFloor(): Promise<number> {

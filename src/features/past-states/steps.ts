@@ -1,3 +1,4 @@
+import { refuseJson } from '../../engine/views/lazy-json.js';
 import { copyGraph } from '../../codecs/values/copy-graph.js';
 import { datedRange, defaultStart } from '../../core/read-bounds.js';
 import type { OffsetRange } from '../../log/history/archive.js';
@@ -63,7 +64,8 @@ export function stepsInSlices(
   const lacksEnd = (): boolean => bounds.to === undefined && progress?.isBehind === true;
   const mayWait = hasDate || lacksEnd();
   const known = mayWait ? undefined : runStepsNow(offsetsOf(parts, bounds, read.pacer));
-  return {
+  const steps = {
+    toJSON: refuseJson,
     async *[Symbol.asyncIterator]() {
       if (mayWait && lacksEnd()) await progress!.whenFolded(range.signal);
       const offsets = mayWait ? await read.run((pacer) => offsetsOf(parts, bounds, pacer)) : known;
@@ -71,6 +73,7 @@ export function stepsInSlices(
       for (const offset of each(offsets)) yield* closingAfter(await read.run(() => stepTo(offset)));
     },
   };
+  return steps;
 }
 
 /** Returns undefined if there are no steps. */

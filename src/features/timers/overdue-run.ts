@@ -1,5 +1,5 @@
 // A program reschedules its repeating jobs at each start, which must neither lose a run nor add one. So the timer keeps
-// its due time if that run is overdue, or if the requested time has passed. The request applies after that run.
+// its due time if that run is overdue, or if the requested time would add a run. The request applies after that run.
 
 import { MemoirError, show } from '../../platform/errors.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
@@ -17,7 +17,9 @@ type Stored = Scheduled & { readonly timerKey: string };
 export function withOverdueRun<T extends Scheduled>(tx: OpenTransaction, timer: T, old: Stored | undefined): T {
   const bothRepeat = old?.repeat !== undefined && timer.repeat !== undefined;
   if (!bothRepeat || tx.rules.version < 1) return timer;
-  if (timer.at <= tx.at) return tx.rules.version >= 2 ? withoutExtraRun(timer, old, tx.at) : timer;
+  if (tx.rules.version >= 2 && (timer.at <= tx.at || followsLastRun(timer, old)))
+    return withoutExtraRun(timer, old, tx.at);
+  if (timer.at <= tx.at) return timer;
   if (old.at <= tx.at) return { ...timer, at: old.at, meta: withScheduledNext(timer.meta, timer.at) };
   if (timer.at <= old.at || timer.repeat !== old.repeat || timer.type !== old.type) return timer;
   const message =
@@ -26,7 +28,12 @@ export function withOverdueRun<T extends Scheduled>(tx: OpenTransaction, timer: 
   throw new MemoirError('OptionInvalid', message, { path: 'at', event: old.type, key: [old.timerKey] });
 }
 
-/** For a requested time that has passed. Later runs follow its intervals, from the one that shifts the job least. */
+/** True if the requested time is closer to the job's last run than to its next one, as `Date.now()` at a start is. */
+function followsLastRun({ at, repeat }: Scheduled, old: Stored): boolean {
+  return typeof repeat === 'number' && repeat === old.repeat && at < old.at - repeat / 2;
+}
+
+/** For a requested time that would add a run. Later runs follow its intervals, with the smallest shift. */
 function withoutExtraRun<T extends Scheduled>(timer: T, old: Stored, now: number): T {
   const { repeat } = timer;
   if (repeat !== old.repeat) return timer;

@@ -95,6 +95,13 @@ describe.each(['development', 'production'] as const)('in %s, JSON.stringify giv
     expect(result).toBe('[{},{},{}]');
   });
 
+  it('an error for an asynchronous read', () => {
+    const store = createStore({ events: { Ordered: Order }, mode });
+    const { signal } = new AbortController();
+    for (const read of [store.stream('a').read({ signal }), store.steps({ signal })])
+      expect(() => JSON.stringify(read)).toThrow('Array.fromAsync');
+  });
+
   it('an error for a scan whose view is closed', () => {
     const view = createStore({ tables, mode }).now();
     const scan = view.orders.scan();

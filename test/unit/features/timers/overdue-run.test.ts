@@ -137,6 +137,10 @@ describe('a repeating timer that is scheduled again for a past time', () => {
     expect(await runsOf(everyHour, (at) => ({ at, repeat: DAY }))).toEqual([9, 33, 57]);
   });
 
+  it('adds no run for a time shortly after each start', async () => {
+    expect(await runsOf([9, 11, 13], (now) => ({ at: now + 60_000, repeat: DAY }))).toEqual([10, 34, 62]);
+  });
+
   it.each([
     [3, [9, 24, 51]],
     [-2, [9, 24, 46, 70]],
