@@ -3,6 +3,7 @@ import type { StandardSchema } from '../standard-schema/standard-schema.js';
 import { invalidDefinition as invalid, show } from '../../platform/errors.js';
 import type { Shape } from '../shapes/shape.js';
 import { isObject } from '../values/codec.js';
+import type { HasRequiredKeys } from '../values/required-keys.js';
 import type { Normalize } from '../values/validate-and-copy.js';
 import type { RowSchema, TableSchema } from '../schema/store-schema.js';
 import type { TableDefinition } from '../definitions/table.js';
@@ -36,7 +37,7 @@ export type Migrate<S extends Tables> = {
 };
 
 /** The current schema of a table or event type, with what is needed to convert older rows. */
-export interface CurrentRowSchema extends RowSchema {
+export interface CurrentRowSchema extends RowSchema, HasRequiredKeys {
   /** Former names. */
   readonly aliases: readonly string[];
   /** The steps to versions 2, 3 …, in order. */
@@ -81,7 +82,7 @@ export interface RowObserver {
 }
 
 /** What the definition of an event type says about its data. */
-export interface EventSchema {
+export interface EventSchema extends HasRequiredKeys {
   /** Validates and copies the data of an already stored event. */
   readonly normalize: Normalize;
   readonly shape: Shape;
@@ -127,7 +128,7 @@ export function currentSchema({
   const strange = Object.keys(migrate).find((name) => !definitions.has(name));
   if (strange !== undefined) throw invalid(`migrate.${strange}`, 'is not a table of the store');
   const tables = [...definitions].map(([name, definition]): CurrentTableSchema => {
-    const { primaryKey, bare, shape: row, aliases, normalize, schema } = definition;
+    const { primaryKey, bare, shape: row, aliases, normalize, schema, addKeys } = definition;
     const upcasts = checkMigrationSteps(`migrate.${name}`, (migrate as Readonly<Record<string, unknown>>)[name]);
     const last = upcasts.length + 1;
     if (last > 1 && (definition.version ?? last) !== last)
@@ -136,7 +137,7 @@ export function currentSchema({
         `must be ${last}, the number of its last step, got ${definition.version}`,
       );
     const isDerived = projections.some((projection) => projection.tables.has(name));
-    return { name, primaryKey, bare, version: last, row, aliases, upcasts, normalize, schema, isDerived };
+    return { name, primaryKey, bare, version: last, row, aliases, upcasts, normalize, schema, addKeys, isDerived };
   });
   const types = eventsToday(events);
   for (const { name, row } of tables) notesOf(row, `tables.${name}`);
@@ -158,8 +159,8 @@ export function currentSchema({
 function eventsToday(events: StoreDefinitions['events']): readonly CurrentRowSchema[] | undefined {
   if (events === undefined || events.size === 0) return undefined;
   return [...events]
-    .map(([name, { shape: row, aliases, migrations, normalize, schema }]): CurrentRowSchema => {
-      return { name, version: migrations.length + 1, row, aliases, upcasts: migrations, normalize, schema };
+    .map(([name, { shape: row, aliases, migrations, normalize, schema, addKeys }]): CurrentRowSchema => {
+      return { name, version: migrations.length + 1, row, aliases, upcasts: migrations, normalize, schema, addKeys };
     })
     .sort(byName);
 }

@@ -15,6 +15,7 @@ import { numberedId } from '../../codecs/schema-history/schema-history.js';
 import { equalPlain } from '../../codecs/values/equality.js';
 import { cloneData, getOwn, isPlainObject } from '../../codecs/values/plain-data.js';
 import { plainFromJson } from '../../codecs/values/plain-json.js';
+import { forgottenKeys } from './forgotten-keys.js';
 import { fieldAt, isInBranchOf, isTag, objectsIn, withNamesOf, type RowObject } from './row-objects.js';
 import { hideNames } from './step-probe.js';
 import type { DefinedName } from './stored-names.js';
@@ -39,10 +40,13 @@ export class LostValues {
   /** For a field that a step moves out of a branch: the branches that lose a value, and those where it is read. */
   readonly #leftOut = new Map<DefinedName, Set<string>>();
   readonly #read = new Map<DefinedName, Set<string>>();
+  /** For a table or an event type: the fields inside its plain data that lose a value. */
+  readonly #forgotten = new Map<DefinedName, Set<string>>();
 
-  /** True if the rows so far lose a value. If a branch no longer defines the field, one read is enough for it. */
-  has(name: DefinedName): boolean {
-    return this.#lost.has(name) || [...(this.#leftOut.get(name) ?? [])].some((one) => !this.#isRead(name, one));
+  /** The fields of which the rows so far lose a value. If a branch no longer defines one, one read is enough for it. */
+  fieldsOf(name: DefinedName): readonly string[] {
+    const isUnread = [...(this.#leftOut.get(name) ?? [])].some((one) => !this.#isRead(name, one));
+    return this.#lost.has(name) || isUnread ? [name.field] : [...(this.#forgotten.get(name) ?? [])];
   }
 
   /** @param names fields of the table or event type that `writer` has stored */
@@ -60,6 +64,7 @@ export class LostValues {
     });
     const convert = rowConverter(mapping, writer, { ...now, upcasts });
     const cleared = names.filter(({ problem }) => problem === 'cleared');
+    const plain = names.find(({ problem }) => problem === 'plain');
     const inBranches = Map.groupBy(
       names.filter(({ problem }) => problem === 'branch'),
       (name) => name.before,
@@ -72,6 +77,7 @@ export class LostValues {
       // Other checks report a row that cannot be converted.
       if (converted === undefined) return;
       if (cleared.length > 0) for (const call of calls.values()) this.#checkStep(call, cleared);
+      if (plain !== undefined) this.#checkPlainData([...calls.values()], now.addKeys!(converted.row), plain);
       if (converted.unknown.length === 0) return;
       for (const [definition, group] of inBranches) {
         const [first] = calls.values();
@@ -110,6 +116,14 @@ export class LostValues {
         if (equalPlain(change.after, withNamesOf(before, this.#runHidden(call, group))))
           this.#leftOut.getOrInsertComputed(name, () => new Set()).add(branch);
       }
+  }
+
+  #checkPlainData(calls: readonly StepCall[], shown: Row, name: DefinedName): void {
+    const [first] = calls;
+    if (first === undefined) return;
+    const run = (input: Row) => attempt(() => calls.reduce((row, call) => call.run(row) as Row, input));
+    for (const field of forgottenKeys({ input: () => copyOf(first.input), run, shown }, name))
+      this.#forgotten.getOrInsertComputed(name, () => new Set()).add(field);
   }
 
   /** Runs a step with fields hidden, and notes those that it reads. */

@@ -52,9 +52,10 @@ export class NameSearch {
   }
 
   get found(): readonly UnaccountedName[] {
-    return this.#names.filter((one) =>
-      isDefined(one) ? this.#lost.has(one) : this.#stored.has(one) && (one.problem !== 'unused' || this.#left.has(one)),
-    );
+    return this.#names.flatMap((one): readonly UnaccountedName[] => {
+      if (isDefined(one)) return this.#lost.fieldsOf(one).map((field) => ({ ...one, field }));
+      return this.#stored.has(one) && (one.problem !== 'unused' || this.#left.has(one)) ? [one] : [];
+    });
   }
 
   /** Searches the newest snapshot and the retained batches. @throws (rejects) `Damaged` */

@@ -52,6 +52,7 @@ const PROBLEMS = {
   lost: 'was kept for a newer release, and the new `migrate` step loses its values',
   branch: 'is stored in a branch of a union that no longer defines it',
   cleared: 'is stored, but the new `migrate` step leaves it out of its result',
+  plain: 'is stored inside a custom codec, but the new `migrate` step leaves it out of its result',
 };
 
 export interface NameContext {
@@ -113,8 +114,21 @@ class Account {
       const before = sameIn(stored[kind], root);
       if (!(isDerived && wasDerived) && returns(before, now.aliases, this.#previous))
         this.names.push({ ...name, problem: 'returned' });
-      else if (!isDerived && before.length > 0) this.#checkFields(now, mapping.asDefined(now).root, name, before);
+      else if (!isDerived && before.length > 0) {
+        this.#checkFields(now, mapping.asDefined(now).root, name, before);
+        this.#checkPlainData(now, name);
+      }
     }
+  }
+
+  /** Fields inside plain data have no identities, so their table or event type is searched in their place. */
+  #checkPlainData(now: CurrentRowSchema, name: Place): void {
+    const definition = this.#mapping.asDefined(now);
+    const [before] = this.#definitionsBefore(name.kind, definition);
+    if (now.addKeys === undefined || before === undefined || before.version === definition.version) return;
+    const after = { definition, node: definition.root };
+    if ([before, definition].some(({ root }) => allFieldNodes(root).some(({ isPlain }) => isPlain)))
+      this.names.push({ ...name, problem: 'plain', before, node: before.root, after });
   }
 
   /** @param before the owner as the stored history has it: several identities if this release merges them */
@@ -284,7 +298,7 @@ export function refuseNames(names: readonly UnaccountedName[], { current, histor
       ...retiring(inBranches, (option) => `To keep the values without showing them, pass ${option}`),
       'To convert or delete them, let a `migrate` step read the field and leave it out of its result',
     );
-  if (pathsOf('cleared').length > 0)
+  if (pathsOf('cleared').length + pathsOf('plain').length > 0)
     sentences.push(
       'To keep the values of a field, return it from the step, for example with `...rest`',
       'To clear it on purpose, return it as `undefined`',
