@@ -2,7 +2,7 @@
 
 import type { IncomingMessage } from 'node:http';
 
-import { printError } from '../../platform/print-error.js';
+import { printError } from '../../core/facade.js';
 import { RequestProblem } from './request-parameters.js';
 
 export type Allow = true | ((request: IncomingMessage) => boolean | Promise<boolean>);

@@ -59,10 +59,11 @@ describe('an update with a patch', () => {
           const before = patched.now().items.get('a')!;
           const clears = Object.keys(patch).some((name) => patch[name] === undefined && Object.hasOwn(before, name));
           const isRefused = rules !== CLEARS && clears;
+          const given = Object.entries(patch).filter(([, value]) => rules === CLEARS || value !== undefined);
           expect(update(patched, patch)).toEqual(
             isRefused
               ? ['RowInvalid', expect.stringContaining('has undefined for')]
-              : update(spread, (row: object) => ({ ...row, ...patch })),
+              : update(spread, (row: object) => ({ ...row, ...Object.fromEntries(given) })),
           );
         }
       }),
