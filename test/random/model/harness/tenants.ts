@@ -6,7 +6,7 @@ import { fileLogs, openStores, type StoreHold, type Stores } from '../../../../s
 import { CatalogPoller } from '../../../../src/tenants/catalog-poller.js';
 import { HOSTING, type Hosting } from '../../../../src/tenants/hosting.js';
 import { ResidentStore } from '../../../../src/tenants/resident-store.js';
-import { until } from './outcome.js';
+import { attempt, until } from './outcome.js';
 import type { Store } from './store-types.js';
 import type { Timers } from './timers.js';
 
@@ -77,6 +77,8 @@ export class Tenants {
       this.#world.timers.fire(CatalogPoller);
       return store !== undefined;
     });
+    const isClosed = () => attempt(() => store!.read(() => undefined)).code === 'StoreClosed';
+    await until('a store that has opened is in use', () => this.#resident !== undefined || isClosed());
     return store!;
   }
 
