@@ -165,7 +165,7 @@ describe.each(['4', '5'].flatMap((format) => [avro, json].map((codec) => [format
       store.check();
       await store.close();
       const formatOf = (file: string) => /memoir\.format.(\d+)/s.exec(readFileSync(join(dir, file), 'latin1'))![1];
-      expect(filesOf('log-').map(formatOf).at(-1)).toBe('10');
+      expect(filesOf('log-').map(formatOf).at(-1)).toBe(format === '4' ? '10' : '11');
       expect(new Set(filesOf('snapshot-').map(formatOf))).toEqual(new Set(['4']));
       expect(await fileLog({ dir, codec }).verify()).toMatchObject({ isWhole: true });
     });
