@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { createStore, describeSchema, MemoirError, table } from 'memoir';
-import { equalPlain } from 'memoir/internal';
+import { equalAsStored } from 'memoir/internal';
 import { expect, it } from 'vitest';
 
 import { fromPairs, NAMES, rows, samples, type Sample } from '../../test/support/codecs/random-codecs.js';
@@ -78,8 +78,8 @@ async function checkAvro(schema: TableSchema, stored: readonly Row[]): Promise<v
   const write = (piece: string | Uint8Array) => Promise.resolve(void chunks.push(Buffer.from(piece)));
   await writeContainer({ write }, schema, stored, 'null');
   const found = (await readRows(schema, Buffer.concat(chunks))).map((one) => one.problem ?? one.row);
-  if (!equalPlain(found, stored)) expect(found).toEqual(stored);
-  expect(equalPlain(found, stored)).toBe(true);
+  if (!equalAsStored(stored, found)) expect(found).toEqual(stored);
+  expect(equalAsStored(stored, found)).toBe(true);
 }
 
 it('import reads what export wrote, for any table and any values', async () => {
@@ -100,8 +100,8 @@ it('import reads what export wrote, for any table and any values', async () => {
         const read = await readRows(schema, file, '--format', format, '--empty', 'absent');
         const found = read.map((one) => one.problem ?? one.row);
         // `toEqual` shows the difference, but takes some values for equal that are not.
-        if (!equalPlain(found, stored)) expect(found, file).toEqual(stored);
-        expect(equalPlain(found, stored), file).toBe(true);
+        if (!equalAsStored(stored, found)) expect(found, file).toEqual(stored);
+        expect(equalAsStored(stored, found), file).toBe(true);
       }
       await checkAvro(schema, stored);
     }),

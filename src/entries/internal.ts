@@ -1,7 +1,7 @@
 // Internal code for the command line. It can change in any release.
 export { systemChangesLast, systemTable } from '../codecs/schema/table-roles.js';
 export { dereference, namedShapes } from '../codecs/shapes/named-shapes.js';
-export { equalPlain } from '../codecs/values/equality.js';
+export { equalAsStored, equalPlain } from '../codecs/values/equality.js';
 export { DEPTH_MAX } from '../codecs/values/traversal-limits.js';
 export { rebuiltBy } from '../projections/building/projection-versions.js';
 export type { ListedRelease } from '../codecs/schema-history/listed-release.js';

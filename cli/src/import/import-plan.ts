@@ -1,5 +1,5 @@
 import type { AnyStore, Events, MemoirError, Tables } from 'memoir';
-import { equalPlain } from 'memoir/internal';
+import { equalAsStored } from 'memoir/internal';
 
 import type { TableSchema } from '../data/schema.js';
 import { isMemoirError } from '../failure.js';
@@ -111,7 +111,7 @@ class Trial {
       this.#writer.insert(row);
       this.#counts.inserted++;
       this.#lines.set(id, line);
-    } else if (equalPlain(existing, row)) this.#counts.unchanged++;
+    } else if (equalAsStored(existing, row)) this.#counts.unchanged++;
     else if (this.#onConflict === 'replace') {
       this.#writer.put(row);
       this.#counts.replaced++;

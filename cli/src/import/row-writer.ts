@@ -1,4 +1,4 @@
-import { DEFER_CONSTRAINTS, equalPlain, type DefersConstraints } from 'memoir/internal';
+import { DEFER_CONSTRAINTS, equalAsStored, type DefersConstraints } from 'memoir/internal';
 
 import type { Row, TableSchema } from '../data/schema.js';
 import { EXIT, Failure, isMemoirError } from '../failure.js';
@@ -38,7 +38,7 @@ export function writeRows(tx: unknown, table: TableSchema, rows: readonly GivenR
   for (const { row } of rows) {
     const existing = writer.get(keyOf(table, row));
     if (existing === undefined) writer.insert(row);
-    else if (onConflict === 'replace' && !equalPlain(existing, row)) writer.put(row);
+    else if (onConflict === 'replace' && !equalAsStored(existing, row)) writer.put(row);
   }
 }
 

@@ -1,5 +1,5 @@
 import { equalBytes } from '../bytes/byte-arrays.js';
-import { isPlainObject } from './plain-data.js';
+import { copyPlain, isPlainObject } from './plain-data.js';
 import { isDate } from './is-date.js';
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -21,6 +21,11 @@ export function equalPlain(a: unknown, b: unknown): boolean {
     if (error !== TOO_DEEP) throw error;
     return equalGraphs(a as object, b as object);
   }
+}
+
+/** Compares what a program has read with a value in stored form, which lacks the keys of undefined fields. */
+export function equalAsStored(read: unknown, stored: unknown): boolean {
+  return equalPlain(read, stored) || equalPlain(copyPlain(read, 'RowInvalid'), stored);
 }
 
 /** Compares plain objects by structure. */

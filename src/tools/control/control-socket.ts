@@ -2,7 +2,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { Socket } from 'node:net';
 import { deserialize, serialize } from 'node:v8';
 
-import { DEFER_CONSTRAINTS, equalPlain, MemoirError, messageOf, type DefersConstraints } from '../../core/facade.js';
+import { DEFER_CONSTRAINTS, equalAsStored, MemoirError, messageOf, type DefersConstraints } from '../../core/facade.js';
 import { internalsOf, SETUP, type MergePreview } from '../../store/facade.js';
 import { actOnCluster, isNode, type ControlledNode, type WholeNode } from './cluster.js';
 import { adminOf } from './consumers.js';
@@ -271,7 +271,7 @@ function writeRow(
 ): void {
   const existing = key === undefined ? undefined : writer.get(key);
   if (existing === undefined) writer.insert(row);
-  else if (equalPlain(existing, row) || onConflict === 'skip') return;
+  else if (equalAsStored(existing, row) || onConflict === 'skip') return;
   else if (onConflict === 'replace') writer.put(row);
   else
     throw new MemoirError('UniqueViolation', `${table} has another row with the key ${String(key)}`, {

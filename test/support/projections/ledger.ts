@@ -32,14 +32,16 @@ export const tables = { accounts };
 export const DERIVED = ['balances', 'peaks', 'owners', 'postings'];
 
 /** Version 1 ignores debits and closures, and has no `memo`. Version 3 has rows that the others cannot read. */
-export function projectionsOf(version: number) {
+export function projectionsOf(version: number, isMigrated = false) {
   const Balance = z.object({ id: z.string(), cents: z.int(), memo: z.string().optional() });
   const Row = [Balance.omit({ memo: true }), Balance, Balance.extend({ last: z.int() })][version - 1] as typeof Balance;
   const balances = projection({
     name: 'balances',
     version,
     events,
-    tables: { balances: table(Row, { primaryKey: 'id', indexes: { byCents: ['cents'] } }) },
+    tables: {
+      balances: table(Row, { primaryKey: 'id', version: isMigrated ? 2 : 1, indexes: { byCents: ['cents'] } }),
+    },
     on: {
       Posted(tx, { data: { account: id, memo, cents } }) {
         if (version === 1 && cents < 0) return;
@@ -116,9 +118,8 @@ export class Ledger {
   constructor(readonly log: () => LogPlan) {}
 
   open({ version, ...options }: Release) {
-    const projections = (version === 0 ? ([] as readonly Projection[]) : projectionsOf(version)) as ReturnType<
-      typeof projectionsOf
-    >;
+    const defined: readonly Projection[] = version === 0 ? [] : projectionsOf(version, options.migrate !== undefined);
+    const projections = defined as ReturnType<typeof projectionsOf>;
     const onError = (warning: unknown) => void this.warnings.push(warning);
     return openStore({
       tables,
