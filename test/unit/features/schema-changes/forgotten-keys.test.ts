@@ -1,5 +1,4 @@
-import { isRight } from 'fp-ts/lib/Either.js';
-import { none, some } from 'fp-ts/lib/Option.js';
+import { either as E, option as O } from 'fp-ts';
 import * as t from 'io-ts';
 import { nonEmptyArray, optionFromNullable } from 'io-ts-types';
 import { describe, expect, it } from 'vitest';
@@ -87,23 +86,23 @@ describe('a new step over plain data', () => {
 
   it('is refused within an Option, which it may empty', async () => {
     const release = orders({ lines: optionFromNullable(Line) });
-    const run = await stored(release, some(gift));
-    const forgetting = run({ ...release, ...steps(() => some({ price: 1 })) });
+    const run = await stored(release, O.some(gift));
+    const forgetting = run({ ...release, ...steps(() => O.some({ price: 1 })) });
     await expect(forgetting).rejects.toMatchObject(leftOut('orders.lines.value.note'));
-    expect(await run({ ...release, ...steps(() => none) }, all)).toEqual([{ id: 'a', lines: none }]);
+    expect(await run({ ...release, ...steps(() => O.none) }, all)).toEqual([{ id: 'a', lines: O.none }]);
   });
 
   it('is refused for events', async () => {
     const { run } = releaseFolder();
     const Placed = t.strict({ lines: Lines });
     await run({ events: { Placed } }, emit('Placed', { lines: [gift] }));
-    const events = { Placed: event(Placed, { migrate: { 2: onLines(forget) as never } }) };
+    const events = { Placed: event(Placed, { migrate: { 2: onLines(forget) } }) };
     await expect(run({ events })).rejects.toMatchObject(leftOut('Placed.lines.note'));
   });
 
   it('gets a row that the old codec decodes', async () => {
     const run = await stored();
-    const step: Change = (lines) => (isRight(Lines.decode(lines)) ? lines.map(inCents) : lines);
+    const step: Change = (lines) => (E.isRight(Lines.decode(lines)) ? lines.map(inCents) : lines);
     expect(await run({ ...first, ...steps(step) }, all)).toEqual([{ id: 'a', lines: [gift, bare].map(inCents) }]);
   });
 });
