@@ -6,7 +6,7 @@ import { fileLogs, openStores, type StoreHold, type Stores } from '../../../../s
 import { CatalogPoller } from '../../../../src/tenants/catalog-poller.js';
 import { HOSTING, type Hosting } from '../../../../src/tenants/hosting.js';
 import { ResidentStore } from '../../../../src/tenants/resident-store.js';
-import { attempt, until } from './outcome.js';
+import { until } from './outcome.js';
 import type { Store } from './store-types.js';
 import type { Timers } from './timers.js';
 
@@ -65,21 +65,21 @@ export class Tenants {
   async woken(onOpened: (store: Store) => Promise<void>): Promise<Store> {
     await this.#start();
     const open = ResidentStore.open.bind(ResidentStore);
-    let store: Store | undefined;
+    let woken: ResidentStore | undefined;
     using _ = vi.spyOn(ResidentStore, 'open').mockImplementation(async (name, ...rest) => {
       const resident = await open(name, ...rest);
       if (name !== NAME) return resident;
       await onOpened(resident.store as unknown as Store);
-      store = resident.store as unknown as Store;
+      woken = resident;
       return resident;
     });
     await until('a closed store wakes up', () => {
       this.#world.timers.fire(CatalogPoller);
-      return store !== undefined;
+      return woken !== undefined;
     });
-    const isClosed = () => attempt(() => store!.read(() => undefined)).code === 'StoreClosed';
-    await until('a store that has opened is in use', () => this.#resident !== undefined || isClosed());
-    return store!;
+    // `hasFailed` is also true for a store that has closed.
+    await until('a store that has opened is in use', () => this.#resident !== undefined || woken!.hasFailed);
+    return woken!.store as unknown as Store;
   }
 
   /** Lets the store do what is due, and waits until it has closed. */
