@@ -85,7 +85,9 @@ export const history = feature({
         const subscription = store
           .changes({ from: oldest, erasures: 'handled' })
           .subscribe({ next: ({ offset }) => offsets.push(offset), error: (error) => errors.push(error) });
-        expectMatch('the batches that arrive during subscribe', offsets, world.is(ON_A_LOG) ? [] : expected);
+        // The store can be ahead of the model, with batches that it has written by itself.
+        const all = Array.from({ length: store.head - oldest + 1 }, (_, i) => oldest + i);
+        expectMatch('the batches that arrive during subscribe', offsets, world.is(ON_A_LOG) ? [] : all);
         await until('old batches arrive', () => errors.length > 0 || offsets.length >= expected.length);
         subscription.unsubscribe();
         expectMatch('the old batches of changes', [offsets.slice(0, expected.length), errors], [expected, []]);
