@@ -1,4 +1,5 @@
 // Internal code for the command line. It can change in any release.
+export { encodeKey } from '../codecs/keys/key-encoding.js';
 export { systemChangesLast, systemTable } from '../codecs/schema/table-roles.js';
 export { dereference, namedShapes } from '../codecs/shapes/named-shapes.js';
 export { equalAsStored, equalPlain } from '../codecs/values/equality.js';

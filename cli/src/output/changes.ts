@@ -1,5 +1,5 @@
-import { encodeKey, type Key } from 'memoir';
-import { equalPlain } from 'memoir/internal';
+import type { Key } from 'memoir';
+import { encodeKey, equalPlain } from 'memoir/internal';
 
 import { encodePlain, JsonValues } from './json-values.js';
 import type { Row, StoreSchema } from '../data/schema.js';

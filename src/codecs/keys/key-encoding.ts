@@ -51,13 +51,6 @@ const encoder = new TextEncoder();
  *
  * @param key a tuple of key parts
  * @throws `KeyInvalid` for a part that keys cannot contain: NaN, an invalid Date, a lone surrogate
- *
- * @example
- * ```ts
- * import { encodeKey } from 'memoir';
- *
- * console.log(encodeKey(['a']).length < encodeKey(['a', 1]).length); // true
- * ```
  */
 export function encodeKey(key: Key): Uint8Array {
   return concatBytes(toKey(key, { table: 'encodeKey', index: 'key' }).map(encodePart));
@@ -134,13 +127,6 @@ function invert(bytes: Uint8Array, from: number): void {
  *
  * @param bytes the result of `encodeKey`, from this or another machine
  * @throws `TokenInvalid` for any other bytes: malformed, truncated, or with trailing data
- *
- * @example
- * ```ts
- * import { decodeKey, encodeKey } from 'memoir';
- *
- * console.log(decodeKey(encodeKey(['queue-7', 42, null]))); // [ 'queue-7', 42, null ]
- * ```
  */
 export function decodeKey(bytes: Uint8Array): Key {
   if (!((bytes as unknown) instanceof Uint8Array))

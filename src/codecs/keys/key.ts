@@ -48,7 +48,7 @@ export function compareParts(a: KeyPart, b: KeyPart): number {
  *
  * @example
  * ```ts
- * import { compareKeys } from 'memoir';
+ * import { compareKeys } from 'memoir/core';
  *
  * console.log(compareKeys(['a', 2], ['a', 10]), compareKeys(['a'], ['a', 1]), compareKeys([null], [0])); // -1 -1 -1
  * ```

@@ -1,5 +1,6 @@
 // `Object.freeze` does not protect the time of a Date. So a read-only Date has a prototype whose setters throw. That
-// prototype inherits `constructor`: libraries that call it make ordinary Dates, and the purity guard covers it.
+// prototype inherits `constructor`: libraries that call it make ordinary Dates, and the purity guard covers it. A proxy
+// would break `structuredClone`, and setters on each Date would cost time and memory.
 
 import { BuiltInDate, isDate } from './is-date.js';
 

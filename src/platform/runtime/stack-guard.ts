@@ -24,18 +24,6 @@ let calls = 0;
  *
  * @param error the caught error
  * @returns true for the engine's own error, for `StackFull`, and for errors with one of them as their `cause`
- *
- * @example
- * ```ts
- * import { isStackFull } from 'memoir';
- *
- * const deep = (n: number): number => 1 + deep(n);
- * try {
- *   deep(1);
- * } catch (error) {
- *   console.log(isStackFull(error), isStackFull(new RangeError('Invalid array length'))); // true false
- * }
- * ```
  */
 export function isStackFull(error: unknown): boolean {
   try {
@@ -93,8 +81,7 @@ export function hasStack(token: object): boolean {
  * hardly ever made, enlarges this function's frame. That takes a nanosecond once V8 has optimised the function, but
  * until then 3 µs, since the frame is filled. V8 counts the bytecodes that a function has executed, and here waits for
  * 27 million bytes of them, because the function is long. The loop gets there in about 1500 calls, which take some
- * 15 µs each, instead of a million. docs/design/tables-and-memory.md#the-stack-guard has the measurements of the
- * alternatives.
+ * 15 µs each, instead of a million. src/v8.md#the-stack-guard says why shorter code does not work.
  *
  * @param token anything but undefined; a constant would let the compiler remove the call and its frame
  */

@@ -3,9 +3,10 @@ import { z } from 'zod';
 
 import { commandOn } from '../../../src/entries/commands.js';
 import { createFsm, openNode } from '../../../src/entries/fsm.js';
-import { createStore, projection, purely, table, type MemoirError } from '../../../src/entries/index.js';
+import { createStore, projection, table, type MemoirError } from '../../../src/entries/index.js';
 import { serve, sessionTables } from '../../../src/entries/server.js';
 import { localCluster } from '../../../src/entries/testing.js';
+import { purely } from '../../../src/platform/runtime/purity-guard.js';
 
 const { Now } = Reflect.get(globalThis, 'Temporal') as {
   readonly Now: { instant(): { readonly epochMilliseconds: number }; plainDateISO(): { readonly year: number } };

@@ -3,9 +3,10 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 
 import { commandOn } from '../../../src/entries/commands.js';
 import { createFsm } from '../../../src/entries/fsm.js';
-import { projection, purely, table } from '../../../src/entries/index.js';
+import { projection, table } from '../../../src/entries/index.js';
 import { CURRENT_RULES } from '../../../src/core/outcome-rules.js';
 import { decodeCommand, encodeCommand } from '../../../src/fsm/command-encoding.js';
+import { purely } from '../../../src/platform/runtime/purity-guard.js';
 import { errorOf } from '../../support/assertions/thrown-errors.js';
 import { buildFsm } from '../../support/state-machines/planned-machine.js';
 

@@ -1,7 +1,8 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { compareKeys, createStore, table, type Key, type Range, type ViewOf } from '../../../../src/entries/index.js';
+import { compareKeys } from '../../../../src/codecs/keys/key.js';
+import { createStore, table, type Key, type Range, type ViewOf } from '../../../../src/entries/index.js';
 
 /** Keys that are easily confused: common prefixes, '', null, and characters whose order differs in UTF-16 and UTF-8. */
 const XS = [null, '', 'a', 'ab', 'b'];

@@ -2,10 +2,11 @@ import * as fc from 'fast-check';
 import * as t from 'io-ts';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 
-import { createStore, decider, projection, purely, table } from '../../../../src/entries/index.js';
+import { createStore, decider, projection, table } from '../../../../src/entries/index.js';
 import { commandOn } from '../../../../src/entries/commands.js';
 import { createFsm } from '../../../../src/entries/fsm.js';
 import { specificationOf } from '../../../../src/entries/testing.js';
+import { purely } from '../../../../src/platform/runtime/purity-guard.js';
 
 const impureError = (used: string) =>
   expect.objectContaining({ code: 'ImpureFold', message: expect.stringContaining(used) as string });

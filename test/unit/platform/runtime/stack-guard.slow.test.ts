@@ -3,7 +3,8 @@ import { describe, expect, it } from 'vitest';
 
 import { commandOn } from '../../../../src/entries/commands.js';
 import { createFsm } from '../../../../src/entries/fsm.js';
-import { createStore, isStackFull, table, type MemoirError } from '../../../../src/entries/index.js';
+import { createStore, table, type MemoirError } from '../../../../src/entries/index.js';
+import { isStackFull } from '../../../../src/platform/runtime/stack-guard.js';
 import { nearStackLimit } from '../../../support/assertions/stack-limit.js';
 
 const Row = t.strict({ id: t.string, name: t.string, n: t.number, tags: t.readonlyArray(t.string) });

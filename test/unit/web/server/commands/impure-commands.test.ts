@@ -1,7 +1,8 @@
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
-import { createStore, purely } from '../../../../../src/entries/index.js';
+import { createStore } from '../../../../../src/entries/index.js';
+import { purely } from '../../../../../src/platform/runtime/purity-guard.js';
 import { collectWarnings } from '../../../../support/assertions/warnings.js';
 import { command, servedBank } from '../../../../support/servers/served-bank.js';
 
