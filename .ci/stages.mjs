@@ -178,7 +178,7 @@ export const SUBJECTS = {
       'src/projections/',
       'src/storage/',
       'src/tools/testing/',
-      'docs/recipes/jetstream.md',
+      'examples/recipes/jetstream.md',
     ],
     needs: ['servers'],
     // Also the files of a new folder.
@@ -192,7 +192,7 @@ export const SUBJECTS = {
       'src/storage/',
       'src/tools/s3/',
       'docs/operate/backups.md',
-      'docs/recipes/sqlite.md',
+      'examples/recipes/sqlite.md',
       'docs/storage/shared-log.md',
       'test/integration/sqlite/',
     ],
@@ -249,7 +249,7 @@ export const SUBJECTS = {
       'src/query/',
       'src/storage/indexeddb/',
       'src/web/',
-      'docs/recipes/python.md',
+      'examples/recipes/python.md',
     ],
     needs: ['servers', 'chromium'],
     steps: [
@@ -297,7 +297,14 @@ export const SUBJECTS = {
   examples: {
     about: 'the examples and the web tutorial',
     budget: 300,
-    covers: ['examples/', 'bench/', 'cli/starter/', 'docs/start/'],
+    covers: [
+      'examples/',
+      'bench/',
+      'cli/starter/',
+      'docs/start/',
+      'docs/web/web-application.md',
+      'docs/data/develop.md',
+    ],
     needs: ['servers', 'chromium'],
     steps: [
       slow('test/unit/examples/', 'test/unit/bench/', 'test/unit/docs/'),

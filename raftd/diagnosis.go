@@ -1,6 +1,6 @@
 package main
 
-// Facts for the operator of a node that cannot work (docs/design/clusters.md#health). No decision of Raft depends on
+// Facts for the operator of a node that cannot work (src/fsm/README.md#health). No decision of Raft depends on
 // them.
 
 import (

@@ -1,7 +1,7 @@
 package main
 
 // The id of a cluster is in each node's stable store, so no snapshot or backup carries it
-// (docs/design/clusters.md#the-cluster-id). A new cluster has a final id from the start. In one that comes from memoir
+// (raftd/README.md#the-cluster-id). A new cluster has a final id from the start. In one that comes from memoir
 // 0.5, the leader proposes an id, and makes it final when every member has stored it.
 //
 // Safety: a member stores a proposal only during the term of its leader. A leader proposes the id that it has stored,

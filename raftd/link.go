@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Kinds of frames. docs/internals/raft-bridge.md has their data.
+// Kinds of frames. raftd/raft-bridge.md has their data.
 const (
 	// From raftd to Node.
 	kindApply    = 1

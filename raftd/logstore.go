@@ -1,6 +1,6 @@
 package main
 
-// Raft's log and votes are in Pebble. docs/internals/format.md#rafts-folder has the keys.
+// Raft's log and votes are in Pebble. src/log/format/format.md#rafts-folder has the keys.
 
 import (
 	"bytes"

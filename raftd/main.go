@@ -1,5 +1,5 @@
 // raftd is a node of a Raft cluster (hashicorp/raft) whose state machine runs in its parent process. They exchange
-// frames over stdin and stdout, as docs/internals/raft-bridge.md specifies. File names in comments are those of
+// frames over stdin and stdout, as raftd/raft-bridge.md specifies. File names in comments are those of
 // hashicorp/raft 1.8.0.
 package main
 

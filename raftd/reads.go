@@ -2,7 +2,7 @@ package main
 
 // A linearizable read writes nothing: the leader confirms its leadership by heartbeats, and waits until its commit
 // index is applied (ReadIndex; Ongaro, "Consensus: Bridging Theory and Practice", section 6.4).
-// docs/design/clusters.md#linearizable-reads has the safety argument. Raft's VerifyLeader would count members without a
+// raftd/README.md#linearizable-reads has the safety argument. Raft's VerifyLeader would count members without a
 // vote, and responses to requests that were sent before the read began (verifyLeader in raft.go, notifyAll in
 // replication.go).
 

@@ -3,7 +3,7 @@ import type { App } from './app.ts';
 /** Your subscriptions. They end when the store closes, and the next release gets what is not acknowledged. */
 export function startSubscriptions(_app: App): void {}
 
-// For example, a search index: see node_modules/memoir/docs/changes/subscriptions.md.
+// For example, a search index: see node_modules/memoir/docs/changes/subscribe.md.
 //   import { handleMessages } from 'memoir';
 //   export function startSubscriptions({ store }: App): void {
 //     store

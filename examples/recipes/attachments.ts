@@ -1,5 +1,5 @@
 /**
- * Uploads and downloads, with the store and the files in a temporary folder. See docs/recipes/attachments.md.
+ * Uploads and downloads, with the store and the files in a temporary folder. See examples/recipes/attachments.md.
  *
  * Run it with `APP_ENV=development node examples/recipes/attachments.ts`.
  */

@@ -1,4 +1,4 @@
-/** Texts whose edits are events, and whose content is a list of short rows. See docs/recipes/documents.md. */
+/** Texts whose edits are events, and whose content is a list of short rows. See examples/recipes/documents.md. */
 import { event, projection, table } from 'memoir';
 import * as z from 'zod';
 

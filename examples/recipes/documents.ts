@@ -1,4 +1,4 @@
-/** Edits of a long text, each of which writes one short row. See docs/recipes/documents.md. */
+/** Edits of a long text, each of which writes one short row. See examples/recipes/documents.md. */
 import { createStore, type MemoirError } from 'memoir';
 
 import { content, events, tables, textOf, type Edit } from './chunked-text.ts';

@@ -1,4 +1,4 @@
-/** Locks with sessions and fencing tokens, and values with versions. See docs/recipes/locks.md. */
+/** Locks with sessions and fencing tokens, and values with versions. See examples/recipes/locks.md. */
 import { MemoirError, table, type View } from 'memoir';
 import { commandOn, Rejection } from 'memoir/commands';
 import type { ClusterNode } from 'memoir/fsm';

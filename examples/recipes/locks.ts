@@ -1,4 +1,4 @@
-/** Two nodes take turns with a lock. See docs/recipes/locks.md. */
+/** Two nodes take turns with a lock. See examples/recipes/locks.md. */
 import { openNode } from 'memoir/fsm';
 import { localCluster } from 'memoir/testing';
 

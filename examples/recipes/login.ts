@@ -1,4 +1,4 @@
-/** Sign-up, login and sessions, with a store in a temporary folder. See docs/recipes/login.md. */
+/** Sign-up, login and sessions, with a store in a temporary folder. See examples/recipes/login.md. */
 import { createHash, randomBytes, randomUUID, scrypt, timingSafeEqual } from 'node:crypto';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

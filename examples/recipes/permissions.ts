@@ -1,4 +1,4 @@
-/** One right, checked by access rules and by commands. See docs/recipes/login.md. */
+/** One right, checked by access rules and by commands. See examples/recipes/login.md. */
 import { createStore, table, type Transaction } from 'memoir';
 import { connect } from 'memoir/client';
 import { commandOn, type Rejection } from 'memoir/commands';

@@ -1,4 +1,4 @@
-/** Who is online, from heartbeats in a second store. See docs/recipes/presence.md. */
+/** Who is online, from heartbeats in a second store. See examples/recipes/presence.md. */
 import { createStore, table } from 'memoir';
 import { connect } from 'memoir/client';
 import { commandOn } from 'memoir/commands';

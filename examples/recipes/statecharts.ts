@@ -1,4 +1,4 @@
-/** Tasks that follow an XState statechart. See docs/recipes/statecharts.md. */
+/** Tasks that follow an XState statechart. See examples/recipes/statecharts.md. */
 import { schedule, table, unschedule, type Transaction } from 'memoir';
 import { commandOn, Rejection } from 'memoir/commands';
 import { createFsm } from 'memoir/fsm';

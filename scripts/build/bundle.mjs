@@ -1,4 +1,4 @@
-// Bundles the entries of package.json into `dist`. See docs/internals/architecture.md#the-package.
+// Bundles the entries of package.json into `dist`. See docs/design/architecture.md#the-package.
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 

@@ -1,5 +1,5 @@
 // Lets the compiler of a user name every type that it can infer from an entry.
-// See docs/internals/architecture.md#the-package.
+// See docs/design/architecture.md#the-package.
 // For each entry, this writes a module of the types that its exports refer to, and that it does not export itself.
 // The compiler only finds modules that the program has loaded, so the declarations of the entry import that module.
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';

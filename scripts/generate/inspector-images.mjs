@@ -44,7 +44,7 @@ async function withWalletStudio(use) {
   const cwd = mkdtempSync(join(tmpdir(), 'wallet-'));
   const tsx = path('node_modules/tsx/dist/cli.mjs');
   execFileSync(process.execPath, [tsx, '--tsconfig', path('tsconfig.json'), path('examples/wallet.ts')], { cwd });
-  const studio = spawn(process.execPath, [path('cli/memoir.mjs'), 'studio', 'wallet-demo', '--as-stored'], {
+  const studio = spawn(process.execPath, [path('cli/memoir.mjs'), 'studio', 'wallet-demo'], {
     cwd,
     stdio: ['ignore', 'pipe', 'inherit'],
   });
@@ -83,7 +83,7 @@ await shoot('inspector-chart', {}, async (page) => {
 });
 if (isWanted('tutorial-inspector')) {
   await withWalletStudio((url) =>
-    // The clicks of the tutorial's last step.
+    // The clicks of the tutorial's step 6.
     shoot('tutorial-inspector', { url, viewport: { width: 1080, height: 440 } }, async (page) => {
       await page.getByRole('button', { name: 'shops' }).click();
       await page.getByRole('cell', { name: 'cinema' }).click();

@@ -1,5 +1,5 @@
 // Writes the files of a release into the folder `release`: memoir's tarball, raftd's tarball, and their checksums.
-// It publishes nothing. See docs/design/clusters.md#prebuilt-binaries.
+// It publishes nothing. See raftd/README.md#prebuilt-binaries.
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

@@ -16,9 +16,7 @@ function commandsIn(block) {
 export function checkInstalling(smoke) {
   const { root, elsewhere, program, check, run, expectOutput } = smoke;
   const [build, install] = commandsIn(blockIn('../README.md', 'To install it', 'sh'));
-  const pnpm = commandsIn(blockIn('reference/install.md', 'Then add it', 'sh')).find((line) =>
-    line.startsWith('pnpm '),
-  );
+  const pnpm = commandsIn(blockIn('start/install.md', 'Then add it', 'sh')).find((line) => line.startsWith('pnpm '));
   const managers = join(elsewhere, 'managers');
   const env = { PATH: [join(managers, 'node_modules/.bin'), process.env['PATH']].join(delimiter) };
   const shell = (command, cwd) => run('sh', ['-c', command], cwd, env);

@@ -162,7 +162,7 @@ export function checkTools(project) {
   );
 
   const bunFolder = join(folder, 'node_modules/@oven');
-  const permissions = blockIn('reference/install.md', '## Bun and Deno', 'sh').match(/--allow-\w+/g);
+  const permissions = blockIn('start/install.md', '## Bun and Deno', 'sh').match(/--allow-\w+/g);
   const runtimes = {
     Bun: () => [join(bunFolder, readdirSync(bunFolder).sort()[0], 'bin/bun'), '--no-install'],
     Deno: () => [node, 'node_modules/deno/bin.cjs', 'run', '--cached-only', ...permissions],
@@ -218,7 +218,7 @@ function checkJest({ folder, check, write, run }) {
   const versions = { 29: 'jest29', 30: 'jest' };
   for (const [version, name] of Object.entries(versions))
     check(`Jest ${version} loads it as an ES module`, () => jest(name, '--experimental-vm-modules'));
-  write('jest.config.json', blockIn('reference/install.md', '## Jest', 'json'));
+  write('jest.config.json', blockIn('start/install.md', '## Jest', 'json'));
   for (const [version, name] of Object.entries(versions))
     check(`Jest ${version} loads it through Babel`, () => jest(name));
 }

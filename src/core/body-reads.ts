@@ -1,6 +1,6 @@
 // A transaction begins at the newest batch, which may still wait for the log. The store's own reads must show the same
 // state while the transaction runs, or a check in a helper function would miss concurrent requests.
-// See docs/design/transactions.md#reads-inside-a-body.
+// See src/core/README.md#reads-inside-a-body.
 // They throw where they would show another state than the code around them works on: see `noteRead` and `checked`.
 
 import type { Retention } from '../engine/history/retention.js';

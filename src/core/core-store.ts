@@ -41,6 +41,9 @@ const FULL_STORE = "import `createStore` from 'memoir'";
 /**
  * Creates a store in memory with tables, indexes, transactions, history, change streams and live queries.
  *
+ * This store supports queries, but has no events, projections, undo, snapshots or stored logs. The same tables and
+ * queries work with both `memoir` and `memoir/core`.
+ *
  * @returns the store, empty and at offset 0
  * @throws `DefinitionInvalid`, also for an option or a table that needs `createStore` of `memoir`
  *

@@ -6,7 +6,7 @@
 export interface OutcomeRules {
   /**
    * 0 for the entries of memoir 0.12 and earlier, in which a program chose each of the other fields. 1 for those of
-   * memoir 0.13. docs/internals/format.md lists what version 2 changes.
+   * memoir 0.13. src/log/format/format.md lists what version 2 changes.
    */
   readonly version: number;
   /** Stored rows are frozen at any depth. */

@@ -16,6 +16,8 @@ export interface CoreOptions<S extends Tables> extends Partial<Limits> {
    * How much history the store keeps in memory. Default: `'all'` in `createStore` and forks; otherwise the last 100,000
    * batches, or fewer after a restart or to fit the heap.
    *
+   * Without this option, a store in a folder opens with at most 4,096 batches in memory.
+   *
    * A store in memory has the only copy of its batches. When the heap is nearly full, it warns, and then refuses writes
    * with `HistoryFull`.
    *
@@ -37,6 +39,10 @@ export interface CoreOptions<S extends Tables> extends Partial<Limits> {
   /**
    * The bytes of history that open views and followers may pin beyond `keep`. Above this limit, writes fail with
    * `HistoryFull`. Default: 256 MiB.
+   *
+   * This limit counts only history beyond `keep` or the default window, so a reader can fill the heap before it
+   * applies. To have writes refused earlier, set `keep: { bytes }`. A limit in `batches` does not bound memory, because
+   * a batch can have any size.
    */
   readonly pinnedBytesMax?: number;
   /**
@@ -49,7 +55,7 @@ export interface CoreOptions<S extends Tables> extends Partial<Limits> {
   readonly strict?: Strict;
   /**
    * `development` adds checks that `production` omits. Rows with accessors or symbol keys are refused. A projection's
-   * fold that uses the clock, random numbers or timers throws `ImpureFold`; see `purely`. Default: `development`.
+   * fold that uses the clock, random numbers or timers throws `ImpureFold`. Default: `development`.
    *
    * In both modes, stored rows are frozen at any depth, and the setters of their Dates throw a `TypeError`. seroval and
    * Cap'n Web refuse to serialize such a Date, so pass them `structuredClone(row)`.

@@ -94,7 +94,9 @@ export interface PresentReads<S extends Tables, E extends Events = NoEvents, Tim
     options?: StreamOptions<S, N, M, Time>,
   ): Observable<Batch<Pick<S, N>, Pick<E, M>>>;
   /**
-   * Like `changes`, but returns an async iterator, which reads each batch only when you ask for it.
+   * Like `changes`, but returns an async iterator, which reads each batch only when you ask for it. The iterator reads
+   * from memory or from the log, so a slow loop never makes a writer wait. The log saves no position for the iterator:
+   * to continue after a restart, use `changes({ name })`.
    *
    * @example
    * ```ts
@@ -129,7 +131,9 @@ export interface PresentReads<S extends Tables, E extends Events = NoEvents, Tim
    * incrementally from the changed rows. Instances of your own classes in a result are compared by identity, and are
    * not copied.
    *
-   * A function runs separately for each subscription. A subscriber may modify a result, but not the rows in it.
+   * A function runs separately for each subscription. A subscriber may modify a result, but not the rows in it. Equal
+   * queries share one result, so copy a `Uint8Array` in a result before you modify it. Each emission copies the list of
+   * rows, so give a long list that changes often a `limit`.
    *
    * RxJS's `auditTime` limits emissions, but memoir still updates the result after each batch. On a synchronous store,
    * wrap several transactions in `store.together(() => { … })` to update it once.

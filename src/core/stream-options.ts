@@ -7,6 +7,10 @@ export interface StreamOptions<S extends Tables, N extends keyof S & string, M e
   /**
    * The first offset, inclusive. To resume, pass the last one you received plus 1. A Date means the first batch at or
    * after it, and must not be in the future. Default: only new batches.
+   *
+   * To keep the position yourself, save `store.lineage` and the offset of each batch that you finish, and resume with
+   * `{ lineage, offset: offset + 1 }`. After a restore, that position is refused with `LineageChanged`, while an offset
+   * alone is accepted and can give the wrong batches.
    */
   readonly from?: number | Time | Position;
   /** Only changes of these tables. Other batches are skipped, unless they erase rows of these tables. */

@@ -15,6 +15,9 @@ import type { TypeOf } from '../codecs/values/codec.js';
 /**
  * Defines a table: the codec of its rows, its primary key and its indexes. The whole definition is validated here.
  *
+ * A primary key can hold strings, numbers, bigints, booleans, Dates and null. An array in a row cannot hold
+ * `undefined`. memoir sorts the keys of records, of unknown data and of `meta`.
+ *
  * A Standard Schema runs on each write, also in an undo, and on the whole row in an update. It does not run on stored
  * rows. It does not transform the results of `migrate`: a store keeps them, and warns of those that fail it.
  *
@@ -51,6 +54,11 @@ import type { TypeOf } from '../codecs/values/codec.js';
  * io-ts has no defaults. On a custom io-ts codec, memoir calls only `is`, never `decode` or `encode`. So you write and
  * read a `DateFromISOString` as a Date. A custom io-ts codec stores everything that its `is` accepts. For example,
  * `nonEmptyArray(t.strict(…))` keeps unknown fields, which `t.array` refuses.
+ *
+ * io-ts requires the key of a field such as `note: t.union([t.string, t.undefined])`, even if its value is undefined.
+ * memoir stores that field as absent, and adds the key when you read a row, an event or a command's input, so that the
+ * codec's `is` and `encode` work. A field of `t.partial` stays absent. A command's result has no codec, so it arrives
+ * without undefined fields.
  *
  * You can move a table to another library without a migration, as long as its fields keep their types. A typed field
  * can become plain data, but the reverse needs a migration.

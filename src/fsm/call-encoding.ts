@@ -3,7 +3,7 @@ import * as t from 'io-ts';
 import { valueCoder, type ValueCoder } from '../core/facade.js';
 import type { Call } from '../features/commands/run-once.js';
 
-/** The call in an entry, as canonical JSON whatever the codec of inputs is. See docs/internals/format.md. */
+/** The call in an entry, as canonical JSON whatever the codec of inputs is. See src/log/format/format.md. */
 export function callCoder(): ValueCoder<Call> {
   const codec: t.Mixed = t.intersection([
     t.type({ user: t.type({ id: t.union([t.string, t.number]) }), retentionMs: t.number }),

@@ -20,6 +20,12 @@ import type { Fsm } from './types.js';
  * A machine halts at an entry that it cannot apply, because skipping it would cause divergence: see `apply`. It
  * also halts if its definitions differ from those that `setupEntries()` has recorded.
  *
+ * To serve a machine over HTTP, add `sessionTables()` to its tables, and give `serve` a `propose` function that appends
+ * bytes to your log and returns the whole result of `apply`. `simulateCluster` of `memoir/testing` tests machines under
+ * lost messages, partitions and crashes.
+ *
+ * A machine has no option `retired`: to keep the values of a field, keep its definition.
+ *
  * To move to `openNode`, start a new cluster with the same definitions, and give a snapshot to `node.restore`.
  *
  * @param options tables, commands, and store options; see {@link FsmOptions}

@@ -36,6 +36,8 @@ export interface FsmOptions<
   /**
    * Projections with `from: 'log'` that keep their rows, and apply from a restored snapshot on, if they are new, have a
    * new version, or read a rebuilt one. `restore` refuses any other such projection. Default: none.
+   *
+   * Pass the same list on every machine, and remove it once all machines have a snapshot of the new definitions.
    */
   readonly skipBackfill?: readonly string[];
   /**

@@ -65,6 +65,10 @@ export interface EncodeOptions {
    * Makes the command run once, however often it is proposed. Within `retention.idMs`, a further entry with this id
    * gets the first outcome, or `Conflict` if it has another command or input. At `outcomeBytesMax`, `encode` refuses a
    * new id with `HistoryFull`. Needs `sessionTables()`. Default: none.
+   *
+   * For a retry, propose the same bytes. A second `encode` runs the input's schema again, whose defaults may differ. An
+   * id remembers only results, Rejections and refused writes; after any other error, a retry runs the command again.
+   * `apply` never refuses an id for `outcomeBytesMax`.
    */
   readonly id?: string | undefined;
 }
@@ -80,14 +84,22 @@ export interface SetupOptions {
   /** The time of the entries, in ms since 1970. Default: the current time. */
   readonly at?: number;
   /**
-   * Begins with an entry that switches a state of memoir 0.12 or earlier to the current rules, for good.
+   * Begins with an entry that switches a state of an earlier version of memoir to the current rules, permanently.
    * Default: false.
+   *
+   * Under the rules of 0.13, a command cannot read its own events in a projection without `sources`, and `durable.scan`
+   * passes on copies of its states. Under the rules of 0.12 and earlier, in addition, `undefined` in a patch clears the
+   * field, a command can modify a Date or read a projection that lacks its writes, and impure commands run in
+   * production. For a cluster with the rules of 0.12, the same call also records the definitions, so its machines are
+   * compared only from then on.
    */
   readonly upgrade?: boolean;
   /**
    * Replaces the recorded definitions by this machine's. Restore a snapshot of the newest entry first: the entry is
    * skipped unless it directly follows `appliedIndex`. Every machine halts at it, even with equal definitions, unless
    * it has just restored a snapshot of that index, and has the same state as this one. Default: false.
+   *
+   * Afterwards, a new machine must start from a snapshot that was taken after that entry.
    */
   readonly redefine?: boolean;
 }
@@ -150,6 +162,10 @@ export interface Fsm<S extends Tables, C extends Commands<S, E>, E extends Event
    * Encodes a command as the `data` of an entry, which you then propose to the cluster. Equal inputs and times give
    * equal bytes, except on a machine that has not switched to the current rules: see `SetupOptions.upgrade`. An empty
    * machine encodes for the current rules, so let it catch up first.
+   *
+   * `encode` always writes the newest version of a command's input. So when you add a version, upgrade the machines
+   * that encode commands last.
+   *
    * @throws `RowInvalid` if the input does not match the command's codec; `OptionInvalid`; `SchemaIncompatible` if
    *   the machine's definitions differ from the recorded ones
    */
@@ -164,6 +180,23 @@ export interface Fsm<S extends Tables, C extends Commands<S, E>, E extends Event
    *
    * A machine whose definitions differ from the recorded ones halts. New commands, input versions, tables without
    * references and indexes that are not unique do not count until an entry uses them. Functions are not compared.
+   *
+   * The record has digests of the tables, indexes, references, event types, projections and command inputs, and of the
+   * options `codec`, `idWindow` and `streamsAsState`. The digests cover the checks and constant defaults in the schemas
+   * of tables and events, such as `.max(9)`, the order of fields and checks, the option `fields`, and the options of
+   * `memoir/folds`. A new version of a schema library counts as a change if it changes a built-in pattern, such as that
+   * of `z.email()`. A machine calls a default of Zod to see whether it is constant.
+   *
+   * The digests do not cover handlers, upcasts, refinements, transforms, the checks of io-ts, `.catch()` of Zod,
+   * computed defaults, folds with their `where` and `select`, migration steps, the callbacks of indexes, or the checks
+   * of a command's input, which run only in `encode`. So a changed fold needs a new `version`. For libraries other than
+   * Zod and Valibot, they cover only what the JSON Schema says without `$ref`.
+   *
+   * You can roll an addition back until an entry has used it. The record keeps such an addition, so it can return in
+   * another form only under a new name, or with `redefine`. Use a new table only in new commands: a machine halts if an
+   * older command writes to a table that is not recorded, and machines diverge if an older command begins to write to a
+   * recorded table that some of them lack. Adding `sessionTables()` to a running cluster needs `redefine`.
+   *
    * @throws `SchemaIncompatible` if this machine's definitions differ, unless you pass `redefine`
    */
   setupEntries(options?: SetupOptions): Iterable<Uint8Array>;
@@ -183,10 +216,16 @@ export interface Fsm<S extends Tables, C extends Commands<S, E>, E extends Event
    * Applies an entry as one batch, even if its command is rejected. An entry at or below `appliedIndex` has no effect,
    * unless its term shows that it is from another log: then it cannot be applied.
    *
-   * In every mode, a command or a fold that uses the clock, randomness or a timer throws `ImpureFold`; see `purely`.
+   * In every mode, a command or a fold that uses the clock, randomness or a timer throws `ImpureFold`.
    * After `EntryInvalid` or `ImpureFold`, deploy corrected code, and restore a snapshot; with the reason `NodeLocal`, a
    * later one from another machine. If all machines halt at one entry, deploy a handler that rejects that `index`.
    * `HistoryFull` is not a halt: close what `store.holders()` lists, and retry.
+   *
+   * The check for impure calls covers handlers, the codecs and upcasts of their inputs, and folds. It finds
+   * `Date.now()`, `Temporal.Now`, `Math.random`, `fetch`, timers and promises, and `randomUUID`, `randomBytes`,
+   * `randomInt` and `randomFillSync` of `node:crypto`. It misses variables outside the tables, the time zone, other
+   * imported functions, and references that were taken earlier, as in `const { now } = Date`.
+   *
    * @throws `EntryInvalid` if the entry cannot be applied, needs history that this node lacks, or follows a record of
    *   other definitions, and `ImpureFold`: both halt the machine; `HistoryFull`, after which the same entry can be
    *   applied again once history has been released; `OptionInvalid` during a restore
@@ -208,8 +247,10 @@ export interface Fsm<S extends Tables, C extends Commands<S, E>, E extends Event
    * that the snapshot lacks, or has in another version, are built from its rows. No entry can be applied meanwhile.
    *
    * If `createFsm` got a `lineage`, the snapshot must have it, or descend from it, as after `restoreBackup`. A table
-   * with rows, and a field with values, must be defined, converted, or listed in `drop`. Before the switch of
-   * `SetupOptions.upgrade`, any lineage is accepted, and what the machine lacks is dropped with a warning.
+   * with rows, and a field with values, must be defined, converted, or listed in `drop`. Under the rules of memoir 0.12
+   * and earlier, which `SetupOptions.upgrade` replaces, any lineage is accepted, and what the machine lacks is dropped
+   * with a warning.
+   *
    * @throws (rejects) `Damaged`; `FormatUnknown`, also if the snapshot is not one of a state machine;
    *   `LineageChanged`; `SchemaIncompatible`; `ProjectionStale` if such a projection is built from the log, and
    *   `skipBackfill` does not name it; `ImpureFold` for an impure migration step; `OptionInvalid` during another
@@ -220,6 +261,14 @@ export interface Fsm<S extends Tables, C extends Commands<S, E>, E extends Event
    * Starts a new cluster from a snapshot of another one. Call it on every machine, with the same backup and lineage.
    * Readers and clients start again, because their positions have the old lineage. `appliedIndex` becomes 0, so the new
    * log can begin at any index and term. Propose `setupEntries()` first: they halt a machine that lacks the backup.
+   *
+   * The new cluster can have other definitions, which its first `setupEntries()` record. An index that your program has
+   * kept means nothing in the new log. The state records its earlier lineages, so `createFsm` can keep its option
+   * `lineage`; for the backup of an unrelated cluster, pass the new lineage to `createFsm` too.
+   *
+   * A machine that starts without a snapshot of the new cluster must load the same backup again. With
+   * `stateHash: false`, only the lineage and the offset of the backups are compared.
+   *
    * @throws (rejects) `OptionInvalid` if the backup or this machine has had the lineage; the errors of `restore`
    */
   restoreBackup(source: Uint8Array | AsyncIterable<Uint8Array>, options: FsmBackupOptions): Promise<void>;

@@ -120,9 +120,11 @@ const refuseParam: OnParam = (name, path) => {
  * `with: { members: { with: { project: true } } }`. To filter by a dynamic key of a related row, such as in a
  * `z.record`, use `$has`. In `relations`, add `one: true` to get a single row instead of a list.
  *
- * The index `['status', 'hours']` gives the count, minimum and maximum of the hours in one status, without reading all
- * their rows. An index with `lower` serves `ignoreCase`, and one with `each` serves `some`. The planner does not use
- * indexes with `where`, `by`, `keys` or `entries`: scan those yourself.
+ * The planner uses an index for `eq` and `in` on the index's leading fields, and then for a range or the sort order on
+ * the next field. So list the fields that you compare for equality first. An index never changes a result. The index
+ * `['status', 'hours']` gives the count, minimum and maximum of the hours in one status, without reading all their
+ * rows. An index with `lower` serves `ignoreCase`, and one with `each` serves `some`. The planner does not use indexes
+ * with `where`, `by`, `keys` or `entries`: scan those yourself.
  *
  * A query is also plain data, for `JSON.stringify`. The receiver calls `query.parse(data)`, which validates the data
  * against its tables and limits the size of the query.

@@ -1,5 +1,5 @@
 // Refuses a new release that cannot read the stores, or omits their data or their waiting work, before the catalog
-// lists it. See docs/design/shared-logs-and-tenants.md#checking-a-release.
+// lists it. See src/tenants/README.md#checking-a-release.
 
 import { currentSchema } from '../codecs/evolution/current-schema.js';
 import { schemaIncompatibilities } from '../codecs/evolution/incompatibilities.js';

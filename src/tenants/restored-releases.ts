@@ -1,5 +1,5 @@
 // A tenant that was closed during some releases can catch up only in a catalog that lists them.
-// See docs/design/shared-logs-and-tenants.md#the-order-of-releases.
+// See src/tenants/README.md#the-order-of-releases.
 import { digestsOf, type ListedRelease } from '../codecs/schema-history/listed-release.js';
 import type { RestoreBackupOptions } from '../storage/file/backup/folder-backups.js';
 import { contentsFolder } from '../storage/file/backup/contents-id.js';

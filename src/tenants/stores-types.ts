@@ -50,6 +50,9 @@ export interface StoresOptions<S extends Tables, E extends Events, IsShared exte
    * A script that writes passes the program's definitions and `wake: false`. With folders, stop the program first.
    * While a process with `wake: false` owns a store, the effects that this process lacks do not run. Give all effects
    * to every process that serves requests.
+   *
+   * A store that has opened only for a timer, an effect or an expired row closes again afterwards. If a release adds
+   * `expires` to an existing table, every store opens once in the background.
    */
   readonly wake?: boolean;
   /** With true, the process only reads; see {@link ReadOnlyStoresOptions}. Default: false. */
@@ -144,6 +147,8 @@ export interface Stores<Store> extends AsyncDisposable {
   /**
    * Copies a store with its whole history to a new folder, as a backup. The store may be in use. In PostgreSQL, a
    * process makes one export or import at a time, which takes one connection, so give the pool at least two.
+   *
+   * To move a tenant to another database, export its store, import it there, and delete the original.
    *
    * @throws (rejects) `OptionInvalid` with the reason `StoreNotFound`; `LogNotEmpty`, `Damaged`, `LogRefused`
    */

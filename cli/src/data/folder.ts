@@ -88,7 +88,7 @@ export async function inspectFolder(dir: string): Promise<LogSummary> {
   return summary;
 }
 
-/** True for a backup whose new files are not all in place: see "Backups" in docs/internals/format.md. */
+/** True for a backup whose new files are not all in place: see "Backups" in src/log/format/format.md. */
 export async function isBeingReplaced(dir: string): Promise<boolean> {
   return (await stat(join(dir, 'backup-next')).catch(() => undefined)) !== undefined;
 }

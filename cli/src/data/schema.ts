@@ -1,7 +1,7 @@
 import type { ByteCodec } from 'memoir';
 import { dereference, namedShapes } from 'memoir/internal';
 
-/** The structure of stored values; docs/internals/format.md describes each kind. */
+/** The structure of stored values; src/log/format/format.md describes each kind. */
 export type Shape = Parameters<ByteCodec['coder']>[0];
 export type RecordShape = Extract<Shape, { readonly kind: 'record' }>;
 export type FieldShape = RecordShape['fields'][number];

@@ -10,7 +10,12 @@ import type { AvroFile } from './input-file.js';
 import { mapFields, type InputRow } from './input-rows.js';
 import type { ReadingOptions } from './reading-options.js';
 
-/** Reads the rows of an Avro container file. `line` counts its records. */
+/**
+ * Reads the rows of an Avro container file. `line` counts its records.
+ *
+ * An import decodes by the writer's schema, and then converts to the table's fields, because Avro's own resolution
+ * would require equal type names. The import holds all rows in memory, since it checks them before it writes.
+ */
 export async function* avroRows(file: AvroFile, table: TableSchema, options: ReadingOptions): AsyncGenerator<InputRow> {
   const context = { ...readingOf(options), names: namedShapes(table.row) };
   const rowOf = (value: unknown, line: number): InputRow => {

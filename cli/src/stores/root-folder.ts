@@ -8,7 +8,7 @@ import { Folder } from '../data/folder.js';
 import { EXIT, Failure } from '../failure.js';
 import type { StoreSet } from './store-set.js';
 
-/** Whether `fileLogs` keeps stores here: see "Many stores" in docs/internals/format.md. */
+/** Whether `fileLogs` keeps stores here: see "Many stores" in src/log/format/format.md. */
 export function isRoot(dir: string): boolean {
   return ['stores', 'lock'].map((part) => join(dir, part)).every(isFolder);
 }

@@ -33,6 +33,19 @@ export function importCommand(terminal: Terminal): Command {
     .addOption(jsonOption())
     .addHelpText(
       'after',
+      `
+Names of months must be English. Two tables whose rows refer to each other cannot be imported.
+
+A line is refused if it has more or fewer cells than the header, has text after a closing quote,
+repeats the header, or orders day and month differently from an earlier date of its field. A line
+can have 65,536 cells, and JSON that is nested 256 levels deep. Its length is limited to 32 times
+rowBytesMax, or to 32 Mi characters if that is more.
+
+After a restore, upgrade or failover of PostgreSQL, the command refuses to write until the program
+has opened the log.`,
+    )
+    .addHelpText(
+      'after',
       examples({
         'Look first, then import': 'memoir import ./data tasks tasks.csv --definitions ./dist/store.js --dry-run',
         'A file from a German spreadsheet, in which an empty cell means that there is no value':

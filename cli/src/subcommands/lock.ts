@@ -12,6 +12,12 @@ export function lockCommand(terminal: Terminal): Command {
     .addOption(jsonOption())
     .addHelpText(
       'after',
+      `
+In S3, --take-over lets a manual claim lapse after 30 seconds without a renewal, and changes no
+other claim.`,
+    )
+    .addHelpText(
+      'after',
       examples({
         'Who writes to this folder?': 'memoir lock ./data',
         'Its process hangs, and another one must start': 'memoir lock ./data --take-over',

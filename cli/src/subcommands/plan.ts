@@ -19,6 +19,15 @@ export function planCommand(terminal: Terminal): Command {
     .addOption(jsonOption())
     .addHelpText(
       'after',
+      `
+If an older release cannot read a row, such as one with a new enum value, patch that release to
+allow the value. Alternatively, correct the row with the newer release, commit one more write, let
+subscribers catch up, and call saveSnapshot(). The older release then starts, but plan still exits
+with 3, so deploy with --skip-plan. The history still has the value, so erasures and reads that
+reach it fail.`,
+    )
+    .addHelpText(
+      'after',
       examples({
         'Will the next release open the data?': 'memoir plan ./data --definitions dist/schema.js',
         'And all stores of openStores?': 'memoir plan ./teams --definitions dist/schema.js',

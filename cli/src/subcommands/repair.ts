@@ -17,7 +17,10 @@ export function repairCommand(terminal: Terminal): Command {
       'after',
       `
 If a repair is interrupted, repeat it. If the file "consumers" is damaged, consumers continue from
-the backup's positions, or else start again. For damaged batches in PostgreSQL, restore a backup.`,
+the backup's positions, or else start again. For damaged batches in PostgreSQL, restore a backup.
+
+A repair refuses to drop a file whose header is intact, but names a format or an Avro codec that
+this version does not know.`,
     )
     .addHelpText(
       'after',

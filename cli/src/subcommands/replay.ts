@@ -17,6 +17,12 @@ export function replayCommand(terminal: Terminal): Command {
     .addOption(jsonOption())
     .addHelpText(
       'after',
+      `
+The verdict is "untested" if no command could run, or if a handler reads a field of the user that
+was not recorded.`,
+    )
+    .addHelpText(
+      'after',
       examples({
         "Test the next release against yesterday's traffic":
           'memoir replay ./data --definitions dist/app.js --from yesterday',

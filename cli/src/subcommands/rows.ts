@@ -33,6 +33,14 @@ export function rowsCommand(terminal: Terminal): Command {
     .addHelpText('after', `\n${WHERE_HELP}`)
     .addHelpText(
       'after',
+      `
+As a time, "today" and "yesterday" mean the start of that day.
+
+--definitions can be TypeScript that Node runs. For other TypeScript, pass the compiled file, or
+install tsx and set NODE_OPTIONS="--import tsx".`,
+    )
+    .addHelpText(
+      'after',
       examples({
         'Rows that fulfil a condition': `memoir rows ./data tasks --where "queue = mail and priority >= 5"`,
         'One row as it was yesterday at noon': `memoir rows ./data tasks --where "id = t1" --at 2026-03-01T12:00`,

@@ -14,6 +14,12 @@ export function storesCommand(terminal: Terminal): Command {
     .addOption(jsonOption())
     .addHelpText(
       'after',
+      `
+In JSON, "state" is current, behind, unlisted, empty or unreadable. An unreadable store does not
+change the exit code.`,
+    )
+    .addHelpText(
+      'after',
       examples({
         'The stores in a folder': 'memoir stores ./teams',
         'Those that the running release has not reached': 'memoir stores ./teams --long | grep -e behind -e before',

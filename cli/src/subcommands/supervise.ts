@@ -23,7 +23,11 @@ The supervisor restarts a server that exits, or whose log has failed. If the sup
 its servers stop too. After a crash, running requests get 503. While no release serves, the
 supervisor tries "current" every five seconds, and then the failed deploys in the file "unfinished".
 After a restore or a repair, it starts no release until you deploy one. If DATA_DIR is empty
-but had data, it serves a restored backup, but never a new store.`,
+but had data, it serves a restored backup, but never a new store.
+
+If the server uses claimedLog, as the starter does with BACKUP_URL, each release passes its claim on
+the backup to the next, which lengthens the pause of a deploy. /health answers 503 while a server
+hangs, and while no release can start.`,
     )
     .addHelpText(
       'after',

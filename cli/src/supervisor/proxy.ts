@@ -1,5 +1,12 @@
 // The public HTTP server. It owns the clients' connections, so they stay open while the releases change.
+// Handing over only the listening socket would not do: the old process would have to close its open connections, which
+// can reset a request that is on its way.
+//
 // A client never delays a deploy: a release gets only complete requests, and can always finish its answers.
+//
+// During a takeover, plain requests wait for up to a minute. HTTP streams end, and memoir's client resumes them. The
+// proxy answers `Expect` itself. The server sees only loopback addresses, so an HTTPS proxy in front must pass the
+// client's address in a header.
 import { createServer, type ClientRequest, type IncomingMessage, type ServerResponse } from 'node:http';
 
 import { IDLE_MS_MAX, pathOf } from 'memoir/internal';

@@ -18,7 +18,12 @@ export interface PlanRequest {
   readonly requireEqualProjections: boolean;
 }
 
-/** Runs `memoir plan` with the release's own version of memoir. Rejects unless the plan passes. */
+/**
+ * Runs `memoir plan` with the release's own version of memoir. Rejects unless the plan passes.
+ *
+ * The supervisor starts the plan, rather than `memoir deploy`, because the supervisor has the server's environment
+ * variables and memory flags.
+ */
 export async function checkPlan(
   release: string,
   { definitions, requireSafe, requireEqualProjections }: PlanRequest,

@@ -48,7 +48,12 @@ function canImportTsx(release: string): boolean {
   }
 }
 
-/** A child process that runs the server of a release, on a port of the loopback interface. */
+/**
+ * A child process that runs the server of a release, on a port of the loopback interface.
+ *
+ * The supervisor runs a release and its plan on the supervisor's own Node. A release's folder must not be edited after
+ * it is deployed, because the supervisor restarts the release from there.
+ */
 export class ReleaseProcess {
   /** The release's folder, which has package.json. */
   readonly release: string;

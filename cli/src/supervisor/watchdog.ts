@@ -6,7 +6,12 @@ const CHECK_MS = 1000;
 /** A minute. It is counted in checks, so time during which the supervisor itself was suspended does not count. */
 const SILENT_CHECKS_MAX = 60;
 
-/** Pings a server that has begun to serve, to learn whether its event loop runs, and whether it rewrites its log. */
+/**
+ * Pings a server that has begun to serve, to learn whether its event loop runs, and whether it rewrites its log.
+ *
+ * The ping is not a request to `/health`, because that waits for the log. A restart needs `--restart-hung`, because a
+ * process that is stopped in a debugger looks like one that hangs.
+ */
 export class Watchdog {
   readonly #child: ChildProcess;
   readonly #onChange: () => void;

@@ -5,7 +5,7 @@ type App = Awaited<ReturnType<typeof openApp>>;
 /** Your subscriptions. Every node starts them, and they end when it closes. */
 export function startSubscriptions(_node: App['node']): void {}
 
-// For example, a search index: see node_modules/memoir/docs/changes/subscriptions.md. Also add
+// For example, a search index: see node_modules/memoir/docs/changes/subscribe.md. Also add
 // `export const subscriptions = ['search'];` to definitions/schema.ts, so that one node delivers at a time.
 //   import { handleMessages } from 'memoir';
 //   import { onError } from './app.ts';

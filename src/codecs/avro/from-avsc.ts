@@ -21,7 +21,8 @@ export interface FromAvscOptions {
 
 /**
  * Copies a value that avsc has decoded to plain data, which a table or an event accepts. At any depth, records become
- * plain objects, wrapped unions become their values, and Buffers become Uint8Arrays.
+ * plain objects, wrapped unions become their values, and Buffers become Uint8Arrays. Tables refuse avsc's records
+ * themselves, because they are class instances, and copying an instance would silently drop its private state.
  *
  * It does not validate. The values of your logical types and custom longs, such as Dates and bigints, stay as they are.
  * So do records that were decoded with avsc's `omitRecordMethods`, because nothing identifies them as records.

@@ -5,7 +5,9 @@ import type { Input } from './table-types.js';
 import type { TableDefinition } from './table.js';
 
 /**
- * Declares which fields of an event or of `meta` are personal, and whose they are. `erase` replaces exactly these.
+ * Declares which fields of an event or of `meta` are personal, and whose they are. `erase` replaces exactly these. A
+ * declaration also says that the other fields are not personal, so those fields alone never cause an erasure to be
+ * refused.
  *
  * If an erasure removes the whole row, a string in `key` becomes `'erased'` too, so a projection by that field gathers
  * all erased people in one row. The declarations of events and of `meta` also apply to batches that were written before

@@ -8,6 +8,10 @@ type Target = (() => Table) | 'self';
 /**
  * A reference (foreign key): some fields of each row hold the primary key of a row that must exist. Replicas and
  * `restore` do not check references.
+ *
+ * A reference uses an index that begins with its fields, or else creates a hidden index. To scan by these fields,
+ * define the index yourself. The changes that `cascade` and `setNull` make are part of the batch, so subscribers and
+ * projections see them. The table of a projection can neither have references nor be referenced.
  */
 export interface Reference<R, To = Target> {
   /**

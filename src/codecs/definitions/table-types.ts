@@ -57,7 +57,8 @@ export interface IndexOptions<R> {
  * - `on`: the values of these fields, in this order; with `lower`, strings are lower-cased
  * - `each`: one entry for each element of an array field
  * - `keys`, `entries`: one entry for each name, or name and value, of a string map
- * - `by`: a key computed from the row; return `undefined` for a missing value
+ * - `by`: a key computed from the row; return `undefined` for a missing value, and otherwise always the same number of
+ *   parts
  *
  * An empty array or map has no entries, which is never an error. `lower` maps each code point on its own, by a table
  * that is the same on every platform. It does not fold case: `ß` stays `ß`.
@@ -192,6 +193,9 @@ export type NestedNotes<F extends string> = { readonly [P in `${F}.${string}`]?:
  * Size limits of a table or a store. A transaction that would exceed a limit fails with `BatchTooLarge`. Pending
  * transactions count. Limits are not enforced on replicas, by `restore`, or while a projection is rebuilt.
  *
+ * A transaction that adds nothing is never refused. `store.stats().limits` reports the usage, and `onError` gets a
+ * warning before a limit is reached.
+ *
  * A string counts as its length plus 2 bytes, and a byte array as its length. An object or array counts as 8 bytes plus
  * its contents, and each field name and any other value as 8. The count is the same on every machine.
  */
@@ -217,11 +221,28 @@ export interface TableOptions<R, P, I> {
    * steps, or if they differ in the default or the drop of a field.
    */
   readonly aliases?: readonly string[];
-  /** Former names and defaults of fields, for reading older rows. The keys are field names or paths (`address.zip`). */
+  /**
+   * Former names and defaults of fields, for reading older rows. The keys are field names or paths (`address.zip`).
+   *
+   * A path also reaches into values that a custom codec stores as plain data, such as the items of a `nonEmptyArray`.
+   * Lists are not part of the path, and the content of an `Option` is `value`. Inside such values, memoir checks
+   * neither the path nor the type of the default, only that the codec accepts the converted values, and `memoir plan`
+   * says `limited` if the codec's name changes.
+   *
+   * Such a path cannot lead through a map, a new field needs its default here even if its codec has one, and a former
+   * name must not be reused for another field of the same object. A patch of a rolled-back release gets the former name
+   * back only if its codec requires that field.
+   *
+   * Outside custom codecs, a new field needs no default if its io-ts codec decodes a missing value, unless that value
+   * comes from a clock or is random.
+   */
   readonly fields?: NoInfer<{ readonly [F in Names<R>]?: FieldNotes<Input<R[F]>> } & NestedNotes<Names<R>>>;
   /**
    * The number of the table's last `migrate` step. A client sees no steps, so it needs this to tell whether it is older
    * than the server: with another version, it gets no rows of the table, and asks for a reload. Default: 1.
+   *
+   * A store refuses a `version` that differs from the number of the table's last step. A client with a new version
+   * discards the rows that the old page has stored.
    */
   readonly version?: number;
   /** The maximum number of rows in the table, and their maximum total size. Default: no limits. */
@@ -230,6 +251,10 @@ export interface TableOptions<R, P, I> {
    * The field that holds a row's expiry time: a Date, or milliseconds since 1970. From that time on, transactions do
    * not see the row. A row with no value in the field never expires. Writing a time between 1970 and March 1973 is
    * refused with `RowInvalid`, as seconds or a duration, unless the store's clock is that early too. 0 is allowed.
+   *
+   * If rows have expired while the store was closed, a writer deletes them before `openStore` resolves. Until the
+   * deletion is committed, reads outside a transaction still see an expired row: a replica waits for the writer, a node
+   * for the leader, and `createFsm` for its next command.
    *
    * An undo restores neither expired rows nor what their deletion did to other rows. With `expect`, expired rows are
    * deleted in a batch before the check, so an expectation of the head, or of a query that reads them, fails.

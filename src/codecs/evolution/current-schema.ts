@@ -25,6 +25,14 @@ import { checkMigrationSteps, type MigrationStep } from './migration-steps.js';
  * have a field that the step's own release removes. Fields that earlier releases removed keep their data, unless the
  * step moves the object that contains them.
  *
+ * A step gets the row as it is stored, with decoded values and without keys for undefined values. So `Old.is(row)` is
+ * false if the old io-ts codec requires such a key. Use `Old.decode(row)`, or read the fields directly if the codec
+ * converts values, as `DateFromISOString` does.
+ *
+ * A new step must return each field that the release still defines, as `undefined` to clear it. Only in a branch of a
+ * union that no longer defines the field is it enough to read it. A step that the log has recorded is not checked
+ * again.
+ *
  * If the log has a field only under a name from before its `aliases`, the step gets it under the oldest of its names
  * that it uses. To find that name, memoir calls the step several times for the row.
  *

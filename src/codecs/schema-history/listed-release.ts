@@ -96,7 +96,7 @@ function dataDigest(release: Definitions): string {
 /** The members of a table or an event type that are plain data. */
 const MEMBERS = ['name', 'version', 'aliases', 'primaryKey', 'bare', 'isDerived', 'row'];
 
-/** See "Many stores" in docs/internals/format.md. */
+/** See "Many stores" in src/log/format/format.md. */
 export function releaseToJson(release: ListedRelease): string {
   const { number, wakes, drop, retired, handlers, writer, reads, repeats, expires } = release;
   const plain = (one: Definition | TableSchema): object =>

@@ -1,4 +1,4 @@
-// Parses the release records in the catalog of a set of stores. See "Many stores" in docs/internals/format.md.
+// Parses the release records in the catalog of a set of stores. See "Many stores" in src/log/format/format.md.
 
 import { releaseFromJson, type ListedRelease } from './listed-release.js';
 

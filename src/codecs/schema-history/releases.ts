@@ -98,7 +98,7 @@ export class Releases {
 
   /**
    * True if a stored table may be incompatible with its current definition, provided it is empty. See
-   * docs/design/schemas-and-releases.md#empty-tables-and-patches.
+   * src/codecs/README.md#empty-tables-and-patches.
    */
   ignoresEmptyTables({ record }: StoreSchema): boolean {
     const releases = record?.history.releases ?? [];

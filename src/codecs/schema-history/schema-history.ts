@@ -1,5 +1,5 @@
 // The history of a schema says which stored names mean the same thing.
-// See docs/design/schemas-and-releases.md#the-history-of-the-schema, and for its JSON docs/internals/format.md.
+// See docs/design/schemas-and-releases.md#the-history-of-the-schema, and for its JSON src/log/format/format.md.
 //
 // - Stored data refer to tables, event types and fields by id. An id is the name, unless the writer says otherwise.
 // - Among its siblings, an id belongs to one identity, for ever. One that the history lacks is an identity of its own.

@@ -1,5 +1,8 @@
 // A schema builds an issue for each invalid item, and a million issues fill the heap. So a large value is first
 // searched for one issue. The search validates copies, since a schema may modify its input.
+//
+// Because of this search, the checks and transforms of Zod and Valibot run more than once for a value above 128 KiB.
+// Other libraries still list all issues, and so does Zod inside `z.union`, `z.tuple`, `z.intersection` or `z.lazy`.
 
 import { ignoreRejection, isThenable } from '../../platform/async/promises.js';
 import { copyGraph } from '../values/copy-graph.js';

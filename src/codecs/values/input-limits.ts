@@ -19,7 +19,10 @@ export function nameTooLong(path: string, { length }: string): MemoirError {
   return new MemoirError('OptionInvalid', message, { path, limit: NAME_LENGTH_MAX, actual: length });
 }
 
-/** The largest new event or `meta`. A program that lowers `rowBytesMax` does not lower this. */
+/**
+ * The largest new event or `meta`. A program that lowers `rowBytesMax` does not lower this. The limits of a row, an
+ * event and `meta` also count the keys of records and of unknown data, whereas quotas and `batchBytesMax` do not.
+ */
 export function valueBytesMax(rowBytesMax: number): number {
   return Math.max(rowBytesMax, 2 ** 20);
 }
@@ -27,7 +30,10 @@ export function valueBytesMax(rowBytesMax: number): number {
 /** The copy of a value stops only well above its limit: it also counts keys, and a schema may shrink its input. */
 const MARGIN = 8;
 
-/** Where the copy of a row, an event or `meta` stops. Its exact size is checked afterwards. */
+/**
+ * Where the copy of a row, an event or `meta` stops. Its exact size is checked afterwards. This limit also counts the
+ * digits of bigints, and the input that a Standard Schema gets.
+ */
 export function copyLimit(code: ErrorCode, rowBytesMax: number): SizeLimit {
   return { bytes: MARGIN * valueBytesMax(rowBytesMax), code, message: FAR_TOO_LARGE };
 }

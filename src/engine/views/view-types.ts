@@ -54,6 +54,9 @@ export type PageRange<K extends readonly unknown[], R = never> = ScanRange<K, R>
  * A table in a view. All methods read the state of the view; later writes are not visible. Scans are lazy: rows are
  * read during iteration, and each iteration starts from the beginning.
  *
+ * Each read copies the byte arrays of a row, so keep large byte arrays in a table of their own, which scans of other
+ * fields do not touch. The subscribers of one live query share one copy.
+ *
  * Methods throw `ViewClosed` or `TransactionEnded` after the view or transaction has ended, `KeyInvalid` and
  * `RangeInvalid` for invalid arguments, and `FilterRefused` in a strict store.
  */

@@ -45,7 +45,11 @@ export class CommandInputCoder {
   readonly #name: string;
   readonly #development: boolean;
   readonly #current: StoredValueCoder;
-  /** Like `#current`, but also runs the Standard Schema, if there is one. */
+  /**
+   * Like `#current`, but also runs the Standard Schema, if there is one. That schema runs only where the command is
+   * proposed, and the entry holds its output. So machines with different versions of the schema library apply the same
+   * input.
+   */
   readonly #proposed: ValueCoder<unknown>;
   /** The coder of each older version, from 1, and the conversion to the next. */
   readonly #upcasts: readonly { readonly coder: StoredValueCoder; readonly to: (input: never) => unknown }[];

@@ -209,6 +209,9 @@ export interface CommandRunOptions {
    * Makes the call safe to repeat within `retention.idMs`: a repetition gets the first result, `Rejection` or refused
    * write, with `repeated: true`. After any other error, it runs the command again. Needs `sessionTables()`, and a
    * result that is plain data. Default: none.
+   *
+   * The same id with another input is refused with `Conflict`, even if a release has only changed the form of the
+   * input.
    */
   readonly id?: string;
   /** How long to wait for the outcome, in ms. It starts again after a wait for a rebuild. Default: 10,000. */

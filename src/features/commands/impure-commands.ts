@@ -9,7 +9,7 @@ const INSTEAD: Readonly<Record<string, string>> = {
   'new Date()': '`at`',
   'Temporal.Now': '`at`',
   'Math.random': '`tx.random()`',
-  'crypto.randomUUID': '`newId()`',
+  'crypto.randomUUID': '`idFor()`',
   'crypto.getRandomValues': 'a value from the input',
 };
 

@@ -75,6 +75,9 @@ export function idOfCall(call: Call | PlainCall): string {
 /**
  * Runs a command unless it has run before or is not next in turn, and records its outcome in the same transaction. If
  * that transaction fails, the caller repeats the call as a `refusedCall`, so that the failure can be remembered.
+ *
+ * An expired session looks like a new one, so a repeated command says how long ago it was first sent. A duration needs
+ * no agreement between the clocks of the client and the server.
  */
 export function runOnce(tx: object, call: Call | PlainCall, run: () => unknown): CallResult {
   if ('isPlain' in call) return outcomeOf(tx, call, run);

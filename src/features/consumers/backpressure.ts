@@ -15,6 +15,8 @@ export type Policy = { readonly buffer: number } | 'latest' | 'coalesceByKey' | 
 /**
  * A backpressure policy that slows down writers: the promise of a transaction resolves only once fewer than `block`
  * batches are waiting for the consumer. Available only where `transact` returns a promise, with a durable log.
+ *
+ * The handler must not await a transaction of the same store, because that deadlocks once the queue is full.
  */
 export interface Block {
   readonly block: number;

@@ -49,6 +49,9 @@ export interface ConsumeMethod<S extends Tables, E extends Events, Policies, Tim
    * Calls a handler for each batch, and awaits its result before the next call. The `policy` option decides what
    * happens to batches that arrive in the meantime. If the handler throws or rejects, the consumer stops and the
    * store's `onError` receives the error.
+   *
+   * The consumer runs until you call `close()` on the result. With `{ block: n }`, a handler that awaits a transaction
+   * of the same store can deadlock. `consumeTasks` of `memoir/fp` takes a handler that returns a Task or an Observable.
    */
   consume<N extends keyof S & string, const P extends Policies, M extends boolean = false>(
     handler: (item: Consumed<Pick<S, N>, E, P, M>) => unknown,

@@ -1,4 +1,4 @@
-// Parks a delivery that crashes the process. See docs/design/subscriptions.md#deliveries-that-crash-the-process.
+// Parks a delivery that crashes the process. See src/features/effects/README.md#deliveries-that-crash-the-process.
 //
 // After an unclean stop, a delivery that may have been running raises a count in the log before its next attempt. The
 // count is cleared when the delivery ends, a minute after it first fails, or when this process stops running the

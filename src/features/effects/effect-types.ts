@@ -49,13 +49,18 @@ export interface EffectOptions<E extends Events> {
   /**
    * The handlers, by event type. A delivery is complete when the handler's promise has resolved, and the transactions
    * that it has started have settled. It fails if one of them is rejected, and the handler does not handle that.
+   *
+   * A delivery waits for `transact`, `transactAsync`, `run`, `undo`, `merge` and `erase` on any store or node, as well
+   * as `handler.run` and `stores.use`. In a browser, it waits only for the transactions that start before the handler's
+   * first `await`. If a transaction fails in an async function that nobody awaits, such as a callback of `forEach`, the
+   * delivery stays due, but by default Node ends the process for the unhandled rejection.
    */
   readonly on: NoInfer<{
     readonly [N in keyof E & string]?: (event: DomainEvent<Pick<E, N>>, context: EffectContext) => unknown;
   }>;
   /** How a failed delivery is repeated. Default: set per field. */
   readonly retry?: EffectRetry;
-  /** How many handlers may run at the same time. Default: 10. */
+  /** How many handlers may run at the same time. One crash repeats at most this many deliveries. Default: 10. */
   readonly concurrency?: number;
   /**
    * When `onError` gets a warning that the effect is stuck. It comes again after 1, 2, 4 … minutes, then hourly, once

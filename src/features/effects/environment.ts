@@ -1,5 +1,10 @@
 // The `environment` option names where a program runs, and the log records the first such name. The name is part of the
 // state, so every copy of the data has it. A process with another name replaces it only on `confirmEnvironment`.
+//
+// A process with another name does not start a new lineage, or one laptop that connects to production would pause
+// production's effects. A missing name matches no name, because the likeliest mistake is a variable that is not set in
+// staging. `resume` does not record the name, because code that resumes after every restore would also do so in
+// staging.
 
 import type { StoreParts } from '../../core/store-parts.js';
 import type { StoreWriter } from '../../core/store-writer.js';

@@ -22,8 +22,8 @@ export interface EraseOptions<S extends Tables, N extends keyof S & string> {
    * The places in which the person's own data are erased too. Data are the person's own if a reference or a declaration
    * says so, if the person ran their command or is the `actor` of their `meta`, or if a field in `by` holds, as a whole
    * value or an item of a list, the row's key, one of its unique values or one of `texts`. Several fields in `by` can
-   * also hold a compound key, in its order. For `all:streams`, `by` names prefixes. `by: []` adds no link.
-   * For a field, `by` alone decides, and is required if its table or event has several links to the row's table.
+   * also hold a compound key, in its order. For `all:streams`, `by` names prefixes. `by: []` adds no link. For a field,
+   * `by` alone decides, and is required if its table or event has no link, or several links, to the row's table.
    *
    * | place               | what the person's own data lose                                                          |
    * | ------------------- | ---------------------------------------------------------------------------------------- |
@@ -40,6 +40,17 @@ export interface EraseOptions<S extends Tables, N extends keyof S & string> {
    * With `fields`, only data that have an erased value lose anything. `all:ids` also covers other people's transactions
    * and commands, since a hash prevents a repeat as the id did. In `meta`, results, projections and undefined data, an
    * identifier that is a whole string, and neither a word nor a number, is replaced even without a link.
+   *
+   * These rules apply to links:
+   *
+   * - `by` takes top-level fields. For a command that only its user should link to the person, pass `by: []`.
+   * - An identifier that is neither a word nor a number matches in any letter case.
+   * - A unique value that another row has also had identifies nobody.
+   * - A link by a value ends when that value is erased, so link by the key where you can.
+   * - `all:streams` matches a name that consists of a prefix and the key or a unique value. If that key or value is a
+   *   number or a single word, name the prefix in `by`, or pass `by: ''` if the key is the whole name.
+   *
+   * Erasing strings from a timer's input can park the timer.
    */
   readonly eraseIn?: readonly (
     | string
@@ -49,6 +60,9 @@ export interface EraseOptions<S extends Tables, N extends keyof S & string> {
    * The places in which values may stay: because they must, as in invoices, or because other people use the same words
    * there. Besides the places of `eraseIn`, it takes a whole `table` or `event:Type`, and `mirror:name` for a mirror
    * with kept events that the erasure cannot reach. A place can be in both lists.
+   *
+   * A table whose rows stay although they have referred to the erased row must be named here or in `eraseIn`, as a
+   * whole or by a field. A background projection that cannot be recomputed must be named here.
    */
   readonly keep?: readonly string[];
   /** Further strings that identify the person, such as a full name. They are searched for, and count for `by`. */
@@ -147,7 +161,13 @@ export interface EraseMethod<S extends Tables> {
    * followers continue during the erasure.
    *
    * Other data change only in the places that `eraseIn` names. If values would remain in a place that `keep` does not
-   * name, the erasure is refused with `ErasureRefused`, and changes nothing. Its `places` say where.
+   * name, the erasure is refused with `ErasureRefused`, and changes nothing. Its `places` say where. Whenever the call
+   * rejects, the store has not changed, unless the error is `OutcomeUnknown`.
+   *
+   * The search for the row's strings matches whole words in any letter case, also inside longer strings. Short strings,
+   * strings that another row shares, numbers and dates count only in data about the row. The strings of rows that are
+   * erased by `cascade` are searched for too, unless another row had them first; to erase such a string from an event,
+   * declare its field in `personal`, or name the field in `eraseIn`.
    *
    * If the folds of a background projection fail on the erased log, it tells `onError`, discards its rows and starts
    * over. A stopped one is emptied.
@@ -156,15 +176,27 @@ export interface EraseMethod<S extends Tables> {
    *   `store.effects.idle()` first.
    * - Numbers and dates are found only in data that have the key of the row. Declare the fields that hold them, and
    *   erase before you remove a definition.
-   * - With `BatchTooLarge`, first delete the dependent rows in several transactions. With
-   *   `SchemaIncompatible`, a migration would bring a value back from old batches. Erase the whole row if its key has
-   *   stayed the same, or first delete those batches.
+   * - With `BatchTooLarge`, first delete the dependent rows in several transactions.
+   * - With `SchemaIncompatible`, a migration would bring a value back from old batches. Erase the whole row if its key
+   *   has stayed the same, or first delete those batches: call `compact`, and then save two snapshots, each after a
+   *   further transaction.
+   * - If the definitions cannot read old batches because they omit an alias or a default, add that alias or default
+   *   again. If a newer release has migration steps for an event that would change, erase with that release.
    * - An erasure reads the whole log several times. The first one in a folder also rewrites all of it, so the disk
    *   needs room for a second copy.
    * - A replica that misses the erasure throws `LineageChanged`: restore it from a snapshot. If the row had been
    *   deleted earlier, the replica cannot tell, and keeps its history.
    * - A running or failed rebuild does not block an erasure. A running `store.rebuild` rejects with `WaitAborted`.
    * - A background projection corrects itself afterwards: call its `waitFor` with the receipt's `offset`.
+   *
+   * Old files still contain the tables and fields that a release has dropped. An erasure treats them as follows:
+   *
+   * - A dropped table loses the person's own rows if `eraseIn` has `all:undefined`. It loses all its rows if the log
+   *   has had a projection that this release lacks, since they may be derived from erased values.
+   * - A dropped table with the name of the erased row's table loses its row with the same key, even if you erase only
+   *   `fields`.
+   * - A dropped field with the name of an erased or declared field loses its value.
+   * - A dropped table of a projection that still exists is only searched for strings, and is not recomputed.
    *
    * A log in etcd or JetStream cannot be rewritten. You can replace it instead, but you lose its whole history:
    *

@@ -62,6 +62,9 @@ export interface Decided<S, E extends Events> {
  * Defines a decider, with its types inferred. Run it on a store with `decideOn`, and test it without one with
  * `specificationOf` from `memoir/testing`.
  *
+ * `evolve`, `decide` and the caller may modify the state that they get. For a stream whose state is cached, the first
+ * decision folds the events twice, to find the constants of your program in the state.
+ *
  * @param definition `initialState`, `evolve` and `decide`; see {@link Decider}
  * @returns the same object
  * @throws `DefinitionInvalid` if one of them is not a function
@@ -95,6 +98,10 @@ export function decider<S, C, F extends AnyFact>(definition: Decider<S, C, F>): 
  * decider decide, and emits the resulting events into the stream. Events that were truncated do not count.
  * If it throws, it has emitted nothing, so the body can catch the error and continue. For a long stream that is used
  * repeatedly, the store keeps the state if it is small and plain data, so the next call reads only the newer events.
+ *
+ * On a shared log, a transaction that needs events which are not in memory runs again once they are loaded. A dry run
+ * with `with`, and `transact` of a fork, cannot wait for that, and throw `OffsetCompacted`. On a fork, use
+ * `transactAsync` or `run`, and await them before you call `transact`.
  *
  * @param tx the transaction; its store must define the decider's events
  * @param stream the name of the stream, for example `account-7`

@@ -35,7 +35,12 @@ type MayLeave = (affected: ReadonlySet<string>) => boolean;
 
 const LEAVE_ANY: MayLeave = () => true;
 
-/** Deletes rows that have expired, within transactions. */
+/**
+ * Deletes rows that have expired, within transactions.
+ *
+ * For `expect` and `transactAsync`, a backlog of expired rows is deleted before the transaction's function runs, so
+ * that the outcome does not depend on whether the timer was quicker.
+ */
 export class Expirer {
   readonly #parts: ExpirerParts;
   /** Sorted by name, whatever the order of the definitions: it determines the order of changes in batches. */

@@ -60,7 +60,12 @@ const OPTIONS = ['resolve', 'events', 'timers', 'catchUp', 'ignoreWarnings', 'dr
 /** An attempt fails only if a batch that has come during it needs data that are not in memory. */
 const REPLAYS_MAX = 50;
 
-/** Implements `merge`. */
+/**
+ * Implements `merge`.
+ *
+ * A fork is merged only once, because after resolved conflicts the two stores have no common state that could be the
+ * base of a second merge.
+ */
 export async function mergeFork(
   parts: Parts,
   writer: StoreWriter,

@@ -1,6 +1,6 @@
 // A synchronous transaction cannot await reads from a shared log. So its caller makes an attempt, loads what was not in
 // memory, and makes another. That is the events of a stream, or the batches that the options `id` and `expect` refer
-// to. See docs/design/transactions.md#old-events.
+// to. See src/txn/README.md#old-events.
 //
 // Invariants:
 // - A read that misses events aborts its transaction, even if the body catches the error.
@@ -45,7 +45,13 @@ interface Search extends QueryCheck {
 
 const OLD_BATCHES = 'the old batches that `id` or `expect` refers to';
 
-/** False if transactions can read everything that the store retains. */
+/**
+ * False if transactions can read everything that the store retains.
+ *
+ * Otherwise, some callers cannot wait for the data that only a shared log has: a dry run, a transaction or an undo of a
+ * fork, and a transaction with `sync: true`. They fail with `OffsetCompacted`, and a repeated `id` gets its batch
+ * without the content. `transactAsync` and `run` can wait.
+ */
 export function canMissData({ retained }: StoreParts): boolean {
   return retained.archive?.isSync === false;
 }

@@ -64,6 +64,9 @@ export interface PastMethods<S extends Tables, E extends Events, Time, IsAsync e
    * Opens a view of a past state: after the batch at an offset, at a Date, or at the position of a page token. If the
    * state is not in memory as row versions, the call loads all tables as they were. `readAt` loads only what it reads.
    *
+   * Use `asOf` to hold one state across many queries, or across an `await`. Close the view with `using` or `close()`.
+   * Loading all tables takes about as long as opening the store.
+   *
    * @throws `OffsetCompacted`, `OffsetInFuture`, `LineageChanged`, `OffsetInvalid`
    *
    * @example

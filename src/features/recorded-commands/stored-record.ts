@@ -26,7 +26,7 @@ export interface StoredRule {
   readonly fields: readonly (readonly [name: string, from: string, replacement?: unknown])[];
 }
 
-/** A record as it is in `meta`; see docs/internals/format.md. */
+/** A record as it is in `meta`; see src/log/format/format.md. */
 export interface StoredRecording {
   readonly name: string;
   readonly version: number;

@@ -1,5 +1,5 @@
 // Lets a store of a set catch up with the releases that it has not seen.
-// See docs/design/shared-logs-and-tenants.md#the-order-of-releases.
+// See src/tenants/README.md#the-order-of-releases.
 //
 // - Missed releases are added to the log's schema history in list order, as if each had opened the log.
 // - This needs only their definitions. A release that the log would have refused is skipped.

@@ -1,5 +1,5 @@
 // A single store accepts any change to a table that has no current or retained row.
-// See docs/design/schemas-and-releases.md#empty-tables-and-patches.
+// See src/codecs/README.md#empty-tables-and-patches.
 
 import { toMemoirError } from '../../codecs/bytes/value-error.js';
 import type { CurrentSchema } from '../../codecs/evolution/current-schema.js';

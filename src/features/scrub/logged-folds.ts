@@ -1,6 +1,6 @@
 // Compares the folds of projections with what the log has recorded of them, from the newest batch backwards. Each batch
 // is first undone, and then folded again from the rows that it had before it. So this needs neither the first batches
-// nor a long time. See docs/design/projections.md#changed-folds.
+// nor a long time. See src/projections/README.md#changed-folds.
 
 import { applyChange, revertBatch } from '../../engine/tables/apply-batch.js';
 import { copyRowsInSteps } from '../../engine/tables/copy-rows.js';

@@ -1,5 +1,5 @@
 // Up to memoir 0.13, the state of a cluster had its active release: a number, and a digest of each definition. The
-// digests are stored data, so the way they are computed must not change. See docs/internals/format.md.
+// digests are stored data, so the way they are computed must not change. See src/log/format/format.md.
 
 import type { IndexDefinition } from '../../codecs/definitions/index-definition.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';

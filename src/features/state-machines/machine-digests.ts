@@ -1,6 +1,6 @@
 // The digests of a machine without a release. They are those of a release, divided so that each definition that can be
 // added node by node has a name of its own. They also cover declared values, which a release leaves to its number.
-// They are stored data: see docs/internals/format.md.
+// They are stored data: see src/log/format/format.md.
 
 import type { IndexDefinition } from '../../codecs/definitions/index-definition.js';
 import type { TableDefinition } from '../../codecs/definitions/table.js';

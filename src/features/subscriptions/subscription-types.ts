@@ -76,7 +76,8 @@ interface SubscriptionFields<Time = Date> {
    *
    * While no position is saved, `previous` is `undefined`, even if `after` returned `null`. `after` works on every
    * store, including read-only stores and the nodes of a cluster. A `name` needs a store from `openStore` that can
-   * write, or a node with a folder.
+   * write, or a node with a folder. Only one subscriber may write to a target, so add a `name` if several processes of
+   * a shared log subscribe.
    */
   readonly after?: SavedPosition | (() => SavedPosition | PromiseLike<SavedPosition>);
   /**

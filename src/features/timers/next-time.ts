@@ -6,7 +6,8 @@ import { timerOf, type TimerRow } from './timer-row.js';
 import type { NextTime } from './timer-types.js';
 
 /**
- * When a timer that fires now is due again; undefined if it ends. Times that it has missed are skipped.
+ * When a timer that fires now is due again; undefined if it ends. Times that it has missed are skipped. Firing them all
+ * would flood a store after downtime.
  *
  * @throws `DefinitionInvalid`, and what the function of the timer throws
  */

@@ -13,10 +13,18 @@ type Scheduler<E extends Events> = Emitter<E> | { nextId(name: string): number }
  * Sets a timer that runs a command. When it is due, one transaction removes the timer and runs the handler, exactly
  * once, as the user `{ id: 'memoir.node' }`, without calling `allow`. A `Rejection` undoes the handler's writes and
  * completes that firing: its batch has `outcome: 'rejected'` and the `code` in its `meta`. Any other error parks the
- * timer. If the handler needs a projection that is being rebuilt, the timer and all later ones wait for it.
+ * timer. If the handler needs a projection that is being rebuilt, the timer and all later ones wait for it. The batch
+ * that fires a timer has `meta.timer`, with its `key` and its due time `at`. Timers do not keep the process alive.
  *
  * The timer stores the name of the command, and the input with its version, which `upcasts` convert. A timer that such
  * a handler sets is due 1 ms after `tx.at` or later. Keys, limits, undo and releases are as for a timer with an event.
+ *
+ * To rename a command, list it under both names, the new one first, until each of its old timers has fired once. After
+ * a rollback, timers with a higher version of the input wait for the newer release.
+ *
+ * An erasure changes a timer's input according to the command's `personal` as it was declared when the timer was set,
+ * and otherwise searches the input. A replay copies the writes of a timer's command instead of running the command
+ * again, and lists the command in the warning `skipped`, which stops a merge until you accept that warning.
  *
  * @param command one of the store's `commands`. If it has several names, the timer stores the first
  * @param input it is checked and copied at once. It must not have a field that the command's `omit` names
@@ -63,6 +71,10 @@ export function schedule<E extends Events, C extends { readonly handler: (...arg
  * Undo restores timers like rows. Undoing a cancellation sets the timer again. Undoing `schedule` fails with `Conflict`
  * once the timer has fired or changed, and undoing the batch that fired it does not bring it back. If an erasure
  * hashes a key, the timer still fires, and the old key still finds it. Make keys and stream names from ids.
+ *
+ * If a restore or a failover makes a timer fire again, its deliveries have the same keys as before, unless the event
+ * differs or a command emits it in another order. If the restore has also lost the transaction that scheduled the
+ * timer, scheduling it again creates a new timer, with new keys.
  *
  * Timers need their event type, and their name in `repeats`. Deploy these to all writers before you schedule such a
  * timer. An older release parks it until the newer one is back.

@@ -7,6 +7,7 @@
 //    first, and is tried again.
 // 4. No timer fires before the clock has reached its time, even if the log, and so `tx.at`, is dated ahead.
 // 5. If a command is rejected, a second transaction fires the timer without it, and has the code in its `meta`.
+// 6. Transactions do not wait for due timers, so a transaction can see and cancel an overdue timer.
 
 import type { StoreWriter } from '../../core/store-writer.js';
 import type { Meta } from '../../log/batch.js';

@@ -17,6 +17,9 @@ export interface ScheduleOptions {
   /**
    * Repeats the timer: an interval in milliseconds, or the name of a function in the store's `repeats`.
    *
+   * An interval is counted from `at`, so delays do not add up. If the timer emits an event for an effect, the next
+   * delivery can begin before the previous one has ended; give the timer a `stream` to prevent that.
+   *
    * Missed runs fire only once. After a week of downtime, a nightly job fires once. Its `meta.timer.at` is the
    * first time that it missed, so the handler can catch up from there.
    */

@@ -42,7 +42,10 @@ export interface UndoOptions<S extends Tables, E extends Events = NoEvents, A = 
   readonly compensate?: (tx: Transaction<S, E>, batch: Batch<S, E>) => A extends PromiseLike<unknown> ? never : A;
   /** Takes back only the fields that the batch changed, and keeps later changes of other fields. Default: false. */
   readonly merge?: boolean;
-  /** With `merge`, decides conflicts: `ours` is the present row, and `theirs` is the row before the batch. */
+  /**
+   * With `merge`, decides conflicts: `ours` is the present row, and `theirs` is the row before the batch. For a counter
+   * or a balance, choosing either side is wrong: return a row with `ours + theirs - base` in that field.
+   */
   readonly resolve?: ResolveConflict<S, E>;
 }
 

@@ -77,17 +77,22 @@ const PORTION_ROWS = 1000;
 
 /**
  * Defines an upgrade: a function that moves data between tables when a new release first opens the data of an older
- * one. Pass it to `createStore` or `openStore` in `upgrades`.
+ * one. Pass it to `createStore`, `openStore` or `openNode` in `upgrades`.
  *
  * Its batches have the `meta` `{ upgrade: name }`. A new store records all upgrades as done. A store in memory runs
- * them on its `snapshot`. Read-only stores and `restore` refuse data that still need one, and state machines have none.
- * A unique index on a field that the upgrade fills must be `sparse`.
+ * them on its `snapshot`. Read-only stores and `restore` refuse data that still need one, and `createFsm` refuses the
+ * option `upgrades`. In a cluster of `openNode`, the leader runs the upgrades. A unique index on a field that the
+ * upgrade fills must be `sparse`.
  *
  * `old` does not show what earlier upgrades in the list have written, but `tx` does.
  *
  * - The current definitions must be able to read the old rows, so give new fields a `default` or make them optional.
  * - If an upgrade throws, `openStore` rejects, and the previous release can continue.
- * - After a rollback, the older release opens the log, but cannot write to the tables in `from`.
+ * - After a rollback, the older release opens the log, but cannot write to the tables in `from`. Rows in those tables
+ *   still expire, and can be erased.
+ * - An older release that differs from the newer release only in the upgrade can write to those tables, because that is
+ *   also how a finished upgrade is removed. The newer release then fails to open with `RowsNotUpgraded`, until you add
+ *   an upgrade with a new name that reads the table.
  * - The past does not change: in earlier states, the new tables are empty, and new fields have their defaults. If a
  *   table has lost fields of `from`, such a read warns with `TableSplit`, as long as the store lists the upgrade.
  * - An upgrade always writes the current tables, even when it runs late on an old backup. If a later step changes a

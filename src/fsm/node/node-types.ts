@@ -43,6 +43,9 @@ export interface Release<
   /**
    * A whole number from 1, for `status()` and the metrics. Raise it if only handlers change, so that the previous
    * release leads during the deploy. Default: 1.
+   *
+   * Two programs are different releases if they differ in this number, in their tables, events, constraints,
+   * projections, upgrades or effects, or in the names, versions or input schemas of their commands.
    */
   readonly release?: number;
   /** Records each command of `node.run` and of a server in its batch, so that it can be replayed. Default: false. */
@@ -170,8 +173,14 @@ export type NodeStore<S extends Tables, E extends EventSchemas = NoEvents> = Che
 interface NodeCalls<S extends Tables, C extends Commands<S, E>, E extends EventSchemas = NoEvents> {
   /**
    * Runs a command on the leader, and resolves when this node has applied its batch. If the leader changes meanwhile,
-   * the node finds out whether the command was committed, and sends it again if it was not. During a deploy, the call
-   * waits for a leader that has the command, and reads its input in the same way.
+   * the node finds out whether the command was committed, and sends it again if it was not. Concurrent calls can run in
+   * any order.
+   *
+   * During a deploy, the call waits for a leader that has the command, and reads its input in the same way. So every
+   * call of a command on an upgraded node waits for a new leader if the new release has raised that command's
+   * `version`, or has added an input field with a default. If the wait times out, the call fails with `LogRefused` and
+   * the reason `ReleaseInactive`, and its `id` stays unused.
+   *
    * @throws (rejects) the `Rejection` of the command, or one with the code of the error that it has thrown;
    *   `RowInvalid` for an invalid input; `LogRefused` if the command was not run; `OutcomeUnknown` if it may have been;
    *   `ProjectionStale` if it was not run, because a rebuild has failed or has outlasted the timeout;
@@ -220,7 +229,10 @@ export interface ClusterNode<
   K extends Consensus = Consensus,
 >
   extends NodeCalls<S, C, E>, CorrectionMethods<S, E>, NodeEraseMethod<S>, NodeWatchMethod<S, E>, AsyncDisposable {
-  /** The node of the consensus library, for example to remove a member. */
+  /**
+   * The node of the consensus library, for example to remove a member. A removed member can rejoin only with empty
+   * folders.
+   */
   readonly consensus: K;
   readonly store: NodeStore<S, E>;
   /**
@@ -270,6 +282,15 @@ export interface ClusterNode<
    *
    * All nodes get the history of a backup folder, and the cluster's subscriptions continue from their positions in it.
    * A snapshot has no history.
+   *
+   * A snapshot can also come from `createFsm`. To restore a point in time, first run
+   * `memoir restore BACKUP ./past --at TIME`, and then pass the folder `./past`.
+   *
+   * A snapshot has no positions of subscriptions. After you restore a snapshot, each subscription therefore needs a
+   * seek, unless it only copies rows with `initial`. The same holds, after any restore, for a subscription that is not
+   * listed in `subscriptions`.
+   *
+   * If the outcome is unknown, repeat the restore.
    *
    * To move a single store into a cluster, stop it first, and afterwards resume each effect with `from: 'earliest'`.
    *

@@ -21,6 +21,14 @@ import { Node } from './node.js';
  * To deploy other definitions, restart the nodes one by one. The previous release leads while one of its voters can be
  * reached, so until then, rolling back is safe. A node whose release does not fit the data still stores them and votes.
  *
+ * Each node runs the `migrate` steps itself, and refuses a step that reads the clock or draws random values. A node
+ * that has been down for a whole release may be unable to open its folder with the newest release. Let that node catch
+ * up, and then restart it.
+ *
+ * While the data do not fit a node's release, its calls fail, its streams deliver nothing, and it writes nothing as a
+ * leader. A node checks the data as `openStore` does, so the checks also cover the retained history and waiting timers
+ * and deliveries.
+ *
  * A node halts if it cannot write its folder, if raftd dies, or if it gets a damaged entry.
  *
  * Keep many calls in flight: concurrent commands share a disk sync, and reads share a request to the leader.

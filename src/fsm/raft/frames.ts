@@ -1,4 +1,4 @@
-// The frames between Node and raftd, as docs/internals/raft-bridge.md specifies them. All numbers are big-endian.
+// The frames between Node and raftd, as raftd/raft-bridge.md specifies them. All numbers are big-endian.
 
 export const Kind = {
   apply: 1,

@@ -29,6 +29,9 @@ export interface RaftRecovery {
  * Makes a stopped node the only voter of a new cluster. Its next start commits all entries that it has. Repeat an
  * interrupted call: each one generates a new cluster id, and appends its own `entry`.
  *
+ * The other nodes then join with empty folders, and with either `join` or a `bootstrap` that lists the recovered node.
+ * The indexes of the new cluster jump by 2³², so that fencing tokens still grow.
+ *
  * @throws (rejects) `LogLocked` if the node is running; `OptionInvalid` if the folder has no state of a member
  */
 export async function recoverRaft({ dir, advertise, binary, entry }: RecoverRaftOptions): Promise<RaftRecovery> {

@@ -1,7 +1,13 @@
 import { sizeOf } from '../../codecs/values/plain-data.js';
 import type { Meta } from '../batch.js';
 
-/** The property of a batch's `meta` that holds its recorded command. */
+/**
+ * The property of a batch's `meta` that holds its recorded command.
+ *
+ * The record is in `meta`, so it is stored atomically with its batch, leaves memory with that batch, and is within
+ * reach of an erasure. As a row, it would stay in memory and go into snapshots. As an event, it would keep `undo` from
+ * reverting the batch.
+ */
 export const RECORDING = 'memoirRecord';
 
 /** Removes the recorded command from `meta`. Use it wherever `meta` is kept outside its batch, or passed to a fold. */

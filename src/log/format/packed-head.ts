@@ -1,5 +1,5 @@
 // A folder can store the updates of an entry as edits. Such an entry is packed, and the first item of its changes
-// describes the whole entry. See docs/internals/format.md#packed-entries.
+// describes the whole entry. See src/log/format/format.md#packed-entries.
 
 import type { ByteReader } from '../../codecs/bytes/byte-reader.js';
 import type { ByteWriter } from '../../codecs/bytes/byte-writer.js';

@@ -36,7 +36,13 @@ export function* verifySnapshotBytes(
   return footer;
 }
 
-/** Verifies only the state hash, once the checksum has been verified. @throws a `ValueError` `Damaged` */
+/**
+ * Verifies only the state hash, once the checksum has been verified.
+ *
+ * A snapshot is verified by decoding it, because a checksum would not reveal a bug in the encoder.
+ *
+ * @throws a `ValueError` `Damaged`
+ */
 export function* verifySnapshotState(
   file: SnapshotFile,
   footer: SnapshotFooter,

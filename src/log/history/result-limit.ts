@@ -27,7 +27,7 @@ let lastRefusal = { bytes: 0 };
 /**
  * Aborts a read of the past before its result fills the heap: each method can throw `HistoryFull`. Size estimates only
  * decide when to measure the heap. Heap use differs between nodes, so replicated commands must not use this class. See
- * docs/design/tables-and-memory.md#large-reads-of-the-past.
+ * src/log/README.md#large-reads-of-the-past.
  */
 export class ResultLimit {
   readonly #kind: keyof typeof ADVICE;

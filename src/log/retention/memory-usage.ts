@@ -1,6 +1,6 @@
 /**
  * What grows with the history of a store, beside its state and its window.
- * docs/design/tables-and-memory.md#counted-memory describes each.
+ * src/log/README.md#counted-memory describes each.
  */
 export type MemoryUse =
   | 'pastStates'

@@ -1,6 +1,6 @@
 // The system catalog is what memoir records about a store in reserved sequences. Each kind has one module, which alone
 // knows its names and encoding; both are stored data. This file has the rules that span kinds.
-// See docs/internals/architecture.md#the-system-catalog.
+// See docs/design/architecture.md#the-system-catalog.
 //
 //   active-release.ts           the release that a cluster ran, up to memoir 0.13
 //   attempts.ts                 the attempts of deliveries that have begun after a crash

@@ -1,5 +1,5 @@
 // Work that serves many callers would inherit the `AsyncLocalStorage` context of the one that happens to start it, and
-// keep that context alive. Such work starts through `detached`. See docs/design/transactions.md#async-context.
+// keep that context alive. Such work starts through `detached`. See src/core/README.md#async-context.
 
 import { currentReadScope, inReadScope } from './read-scope.js';
 

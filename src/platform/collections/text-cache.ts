@@ -1,7 +1,7 @@
 /**
  * A process-wide LRU cache for the results of a pure function, keyed by a string that encodes its whole input. Values
  * must never change, and must not refer to a store or to rows.
- * See docs/design/shared-logs-and-tenants.md#shared-definitions.
+ * See src/tenants/README.md#shared-definitions.
  */
 export class TextCache<V extends object> {
   /** The least recently used one first. */

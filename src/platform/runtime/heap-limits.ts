@@ -1,4 +1,4 @@
-// How large the JavaScript heap may grow. See docs/design/tables-and-memory.md#measuring-the-heap.
+// How large the JavaScript heap may grow. See src/v8.md#measuring-the-heap.
 
 const MIB = 2 ** 20;
 
@@ -35,7 +35,8 @@ export function fromNode<A>(read: (node: NodeJS.Process) => A): A | undefined {
 
 /**
  * Bun has no heap limit. Its `getHeapStatistics` counts all objects, and reports ten times the peak memory so far as
- * `heap_size_limit` (src/js/node/v8.ts in Bun).
+ * `heap_size_limit` (src/js/node/v8.ts in Bun). On Bun, the memory budget compares the size of the process with 80 % of
+ * the memory of its container or machine.
  */
 export function isBun(): boolean {
   return fromNode((node) => node.versions['bun']) !== undefined;

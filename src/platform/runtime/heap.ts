@@ -1,5 +1,5 @@
 // How much of the JavaScript heap is in use. See docs/design/tables-and-memory.md#the-memory-budget and
-// docs/design/tables-and-memory.md#measuring-the-heap.
+// src/v8.md#measuring-the-heap.
 
 import type { GCProfiler } from 'node:v8';
 

@@ -1,6 +1,6 @@
 // The rows of `topN` contain whole rows of its source. The source follows renames, and keeps the fields that a release
 // lacks, but these copies do neither. Comparing them finds that, and needs no stored record.
-// See docs/design/projections.md#chained-projections.
+// See src/projections/README.md#dependencies.
 
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';

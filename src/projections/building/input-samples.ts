@@ -1,5 +1,5 @@
 // The checks of development mode take longer than most folds, so a build makes them only for a sample of its batches.
-// See docs/design/projections.md#samples-in-a-build.
+// See src/projections/README.md#samples-in-a-build.
 
 import type { AnyBatch } from '../../log/batch.js';
 

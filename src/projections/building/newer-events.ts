@@ -1,6 +1,6 @@
 // After a rollback, the log can have events that only the newer release defines and folds. A new fold would leave them
 // out, so it fails at the first one. The release continues the stored rows if they have its version, and otherwise
-// refuses to read them. See docs/design/projections.md#rollbacks.
+// refuses to read them. See src/projections/README.md#rollbacks.
 
 import { newerFoldedBy } from '../../codecs/schema-history/carried-note.js';
 import type { AnyBatch } from '../../log/batch.js';

@@ -3,7 +3,7 @@
 // than one that has kept running. So such a rebuild is *whole*: it also lists the unchanged rows, and `meta.rows` has
 // their number for each table. A process that applies it deletes the rows that it does not list. If the log
 // refuses so large a batch, `meta.checksum` tells each process whether it has the writer's rows.
-// See docs/design/projections.md#whole-rebuilds.
+// See src/projections/README.md#whole-rebuilds.
 
 import { rowsOf } from '../../engine/tables/copy-rows.js';
 import type { Engine } from '../../engine/tables/engine.js';

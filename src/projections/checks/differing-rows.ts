@@ -1,7 +1,7 @@
 // What a store does when its folds give other rows than the log has recorded. The tables of the projection, and those
 // of the projections that depend on it, cannot be read until it is rebuilt, or the scrub finds its rows equal.
 // Transactions go on folding, so the first one with input records the batch that differs for later processes.
-// See docs/design/projections.md#changed-folds.
+// See src/projections/README.md#changed-folds.
 
 import type { StoreParts } from '../../core/store-parts.js';
 import {

@@ -31,6 +31,9 @@ export type Fold<O extends Tables, S extends Tables> = Writers<O> & Readers<S> &
 /**
  * The `on` option of `projection`. A fold is a function that updates the projection's tables for one event or one
  * changed row. Folds of events are keyed by event type, and folds of rows by source table, under `changes`.
+ *
+ * Folds run after the transaction's function: first for each changed row, then for each event. In a fold, compare lists
+ * and Dates by value, not with `!==`, because a rebuild reads them from the log as different objects.
  */
 export type Folds<O extends Tables, S extends Tables, E extends Events> = {
   /** Called for each changed row of a source table. */
@@ -73,6 +76,14 @@ export interface ProjectionSources<S extends Tables, E extends Events> extends K
    * A new number rebuilds the projection without a comparison. The scrub repairs changed folds without it, so you need
    * it only where the scrub cannot compare: with `keepRows`, `createFsm`, or a `migrate` step for the projection's
    * table. Default: 1.
+   *
+   * After a rollback, the previous release rebuilds its own version of the projection. It cannot do so if the newer
+   * release has folded events of a type that the previous release lacks. It then continues the stored rows if they have
+   * its `version`, and otherwise reads of the projection throw `ProjectionStale`. `memoir plan` with the previous
+   * release says which case applies.
+   *
+   * A projection is also rebuilt without a new `version` if its sources get a new `migrate` step or default, or if it
+   * comes from `memoir/folds` and its options change.
    */
   readonly version?: number;
   /**

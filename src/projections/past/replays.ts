@@ -23,7 +23,7 @@ type States = readonly [from: number, to: number];
 
 /**
  * Tells a replay from which states it reaches the recorded rows of projections. See
- * docs/design/the-past.md#the-recorded-past.
+ * src/features/past-states/README.md#the-recorded-past.
  */
 export class Replays {
   /** The offset of the last reload, or 0. The discontinuities up to there may be unknown. */

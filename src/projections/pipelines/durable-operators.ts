@@ -27,7 +27,12 @@ export const REFUSING_OPERATORS: DurableOperators = {
   withLatestFrom: needsOption,
 };
 
-/** Creates the operators for one subscription of a pipeline. */
+/**
+ * Creates the operators for one subscription of a pipeline.
+ *
+ * Each operator stores its state under a name that the program gives. If the operators were numbered instead,
+ * reordering two of them would swap their states.
+ */
 export function durableOperators(run: DurableRun): DurableOperators {
   const step = stepOperator(run);
   const identity = new StateIdentity(run);

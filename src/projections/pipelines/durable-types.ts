@@ -55,6 +55,11 @@ export interface DurableOperators {
   /**
    * As `scan` with a seed: emits each new state. The accumulator gets a copy, which it may change, with its properties
    * in their order. An object that it holds twice stays one. With `per`, the index counts the values of each key.
+   *
+   * If the accumulator returns its state, a part of it, or the same constant again, `===` holds for that value in
+   * `pairwise` and in the `equals` of `distinctUntilChanged`. While the state is the seed, it is the seed object
+   * itself. The accumulator then runs twice for each input, as it does when it returns another object that equals its
+   * state.
    */
   readonly scan: <A, S>(
     name: string,

@@ -1,4 +1,4 @@
-// Types that only serve completion in editors. See docs/internals/architecture.md#public-types.
+// Types that only serve completion in editors. See docs/design/architecture.md#public-types.
 // An editor combines two lists: the properties of a parameter with and without inference from the argument at the
 // cursor (`getPropertiesForObjectExpression` in TypeScript's completions.ts).
 

@@ -143,7 +143,10 @@ interface Paging<R, Via extends string = never> {
   readonly after?: Given<string | undefined>;
   /** Returns the rows before this cursor. Pass the `previous` of a page. */
   readonly before?: Given<string | undefined>;
-  /** The number of rows to skip, from the start or from the cursor. */
+  /**
+   * The number of rows to skip, from the start or from the cursor. The query still reads the rows that it skips; a
+   * cursor avoids that work.
+   */
   readonly offset?: Given<number> | undefined;
   readonly limit?: Given<number> | undefined;
 }
@@ -152,7 +155,10 @@ interface OneOptions<D extends Database, N, O> {
   readonly where?: Condition<D, N> | undefined;
   /** The fields of the result. Default: all. */
   readonly select?: readonly FieldName<RowIn<D, N>>[];
-  /** Related rows, which become fields of the result. */
+  /**
+   * Related rows, which become fields of the result. A to-many relation takes all query options. A to-one relation
+   * takes `where`, `select` and `with`.
+   */
   readonly with?: With<D, N, FieldValue<O, 'with'>>;
 }
 

@@ -114,6 +114,9 @@ const ADDRESS_LENGTH_MAX = 1000;
  * Any database with a unique key or a conditional write can hold a log. Test your adapter with `byteLogContract` from
  * `memoir/testing`.
  *
+ * Unlike a folder, a shared log reads an old event stream into memory as a whole, and loads the batches of `keep` when
+ * the store opens. `check` verifies a projection of events only while all batches are in memory, and warns otherwise.
+ *
  * @param connect connects to the database; called each time the log is opened
  * @throws `OptionInvalid`
  *

@@ -8,6 +8,9 @@ export type EtcdLogOptions = EtcdOptions & SharedLogOptions;
 /**
  * A log in etcd, for a store that several processes share. It needs no additional npm package.
  *
+ * A transaction resolves when it is on the disks of a majority of etcd's nodes. memoir uses gRPC, so a proxy in front
+ * of etcd must pass HTTP/2. Back up the log with etcd's own tools, such as `etcdctl snapshot save`.
+ *
  * Besides the log, etcd keeps everything that was written since its last compaction. All keys of a log begin with its
  * name and a colon, so one permission is enough: `etcdctl role grant-permission helpdesk --prefix=true readwrite
  * helpdesk:`.

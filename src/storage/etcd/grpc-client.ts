@@ -66,7 +66,13 @@ const MEMORY_MB = 1000;
 /** How long calls go on after `disconnect`, in ms. */
 const LAST_CALLS_MS = 10_000;
 
-/** Calls methods over HTTP/2: https://github.com/grpc/grpc/blob/master/doc/PROTOCOL-HTTP2.md */
+/**
+ * Calls methods over HTTP/2: https://github.com/grpc/grpc/blob/master/doc/PROTOCOL-HTTP2.md
+ *
+ * memoir has its own client because each append is one call, so the cost of a call limits throughput. etcd's JSON
+ * gateway loads the etcd servers heavily, and `@grpc/grpc-js` adds dozens of packages and takes twice the processor
+ * time per call.
+ */
 export class GrpcClient {
   readonly #secureContext: SecureContext | undefined;
   /** By URL. */

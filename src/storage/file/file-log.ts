@@ -78,6 +78,9 @@ export interface FileLogOptions {
    * readers which have seen later batches of the original notice that the history differs. Copied files are detected,
    * but a disk that was restored as a whole is not: open it once with `true`. Use `false` for a folder that was moved
    * to another disk. Default: detected.
+   *
+   * A folder that is only renamed within its file system does not count as a copy. Remove `false` after the move, or
+   * every later copy runs the original's effects.
    */
   readonly isCopy?: boolean;
   /**
@@ -186,6 +189,9 @@ const SEGMENT_BYTES = 2 ** 26;
  * Concurrent transactions share one write and one sync. The indexes of tables are built in the background after the
  * store has opened. A scan of an unfinished index does the rest of that work first, so the first scans of a large table
  * can be slow. `get` and `find` never wait.
+ *
+ * A folder retains every batch, uncompressed, unless the store has `retain`. To write less, keep large values and
+ * fields that change often in separate tables.
  *
  * After a crash on the same machine and in the same container, the next process sees that the holder has exited.
  * Elsewhere, or after a reboot, it takes over when the lock has had no heartbeat for 6 seconds. A paused holder, as at

@@ -9,6 +9,9 @@ export type IndexedDbLogOptions = SharedLogOptions;
  * A log in the IndexedDB of a browser. All tabs and workers of a site that open the same name share one store. It
  * retains the whole history by default, and supports `erase`.
  *
+ * A transaction resolves when IndexedDB has committed it with strict durability. To delete the log, call
+ * `indexedDB.deleteDatabase('memoir.log.<name>')`.
+ *
  * When a page is frozen or enters the back/forward cache, the log aborts its unfinished IndexedDB transactions, so that
  * they block no other tab, and runs them again when the page resumes. A worker is not told, and cannot do this. If the
  * browser closes the connection, the log opens a new one. If the database `memoir.log.<name>` has been deleted

@@ -23,6 +23,8 @@ export type JetStreamLogOptions = JetStreamOptions & SharedLogOptions;
  * - publish, to create the streams: `$JS.API.STREAM.CREATE.<stream>`
  * - subscribe: `_INBOX.>`, `memoir.helpdesk.stored`
  *
+ * Back up the log's two streams with the tools of NATS.
+ *
  * @param options `servers`, the `name` of the log, and further settings; see {@link JetStreamLogOptions}
  * @returns the log, for the option `log` of `openStore`
  * @throws `OptionInvalid`

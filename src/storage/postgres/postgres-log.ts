@@ -23,6 +23,9 @@ export type PostgresLogOptions = PostgresOptions & SharedLogOptions;
  * With a `connectionString`, each log opens up to five connections. If you have several logs, pass them the same
  * `pool`, so that they share connections and statements. PgBouncer in transaction mode needs no setting.
  *
+ * To remove a log, close its stores, and delete its rows from both `memoir_blocks` and `memoir_values`. To move one log
+ * to another database, back it up to a folder with `memoir backup`, and restore that folder there.
+ *
  * @param options a `connectionString` or a `pool`, the `name` of the log, and further settings; see
  *   {@link PostgresLogOptions}
  * @returns the log, for the option `log` of `openStore`

@@ -12,7 +12,12 @@ export interface PostgresPool {
   connect(): Promise<unknown>;
 }
 
-/** How to reach PostgreSQL: by a `connectionString` or by a `pool`. */
+/**
+ * How to reach PostgreSQL: by a `connectionString` or by a `pool`.
+ *
+ * If `synchronous_commit` is `off`, memoir sets it to `on` for each of its own transactions. memoir keeps any other
+ * value, and does not change the sessions of your pool.
+ */
 export interface PostgresOptions {
   /** The connection URL, such as `postgres://user:password@host/database?sslmode=verify-full`. Default: none. */
   readonly connectionString?: string | undefined;
@@ -42,6 +47,10 @@ export interface PostgresOptions {
    * The first writer decides, and the log records it. `true` can stay in the configuration: it pauses effects once for
    * each database, and again after a failover or restore, but does not notice a snapshot of the disk of a database that
    * had the option already. A dump of the data alone, loaded into the tables that it came from, is not detected.
+   *
+   * After a move with `false`, subscriptions continue or reload, but other named consumers must be reset with
+   * `store.removeConsumer`. Logical replication also makes a copy that is detected. A base backup and a point-in-time
+   * recovery are not detected as copies.
    */
   readonly isCopy?: boolean | undefined;
   /** How long a failed database call is retried, in milliseconds. Default: 30,000. */

@@ -1,4 +1,4 @@
-// What a backup consists of. These types are stored as JSON: see "Backups in S3" in docs/internals/format.md.
+// What a backup consists of. These types are stored as JSON: see "Backups in S3" in src/log/format/format.md.
 import type { SetReleases } from '../file/backup/set-releases.js';
 import type { BlobRef } from './blobs.js';
 

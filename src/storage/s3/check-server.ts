@@ -9,7 +9,26 @@ const ATTEMPTS = 3;
 const CONTENT = encodeJson('test');
 const KEY = dataKey(0, CONTENT);
 
-/** Tests that conditional writes succeed and fail when they should. @throws (rejects) `OptionInvalid`, `LogRefused` */
+/**
+ * Tests that conditional writes succeed and fail when they should.
+ *
+ * Conditional writes are documented for:
+ *
+ * - Amazon S3: https://docs.aws.amazon.com/AmazonS3/latest/userguide/conditional-writes.html
+ * - Scaleway: https://www.scaleway.com/en/docs/object-storage/api-cli/using-conditional-writes
+ * - Cloudflare R2: https://developers.cloudflare.com/r2/api/s3/conditional-operations/, with its rate limit at
+ *   https://developers.cloudflare.com/r2/platform/limits
+ *
+ * They are reported to be missing in:
+ *
+ * - Backblaze B2: https://github.com/sathinduga/obsidian-s3-sync-and-backup/issues/78
+ * - Google Cloud Storage: https://github.com/gaul/undocumented-s3-apis/issues/4
+ * - Garage: https://deuxfleurs-org-garage-38.mintlify.app/api/s3/object-operations
+ *
+ * MinIO was tested in its release 2025-01-20, outside CI.
+ *
+ * @throws (rejects) `OptionInvalid`, `LogRefused`
+ */
 export async function checkServer(store: ObjectStore, onWarning: (warning: MemoirError) => void): Promise<void> {
   const bytes = await compress(CONTENT);
   let fault: string | undefined;

@@ -243,6 +243,7 @@ export function parseS3Url(url: string): { readonly url: string; readonly bucket
 /** The client finds its credentials, region and endpoint as in any other program. @throws `OptionInvalid` */
 function createClient(): S3Client {
   // Default to path-style URLs for custom endpoints, which rarely have bucket hosts. The SDK has no variable for this.
+  // A `client` that the caller passes keeps its own `forcePathStyle`.
   const hasEndpoint = ['AWS_ENDPOINT_URL_S3', 'AWS_ENDPOINT_URL'].some((name) => Boolean(process.env[name]));
   const pathStyle = process.env['MEMOIR_S3_PATH_STYLE'] ?? String(hasEndpoint);
   if (pathStyle !== 'true' && pathStyle !== 'false')

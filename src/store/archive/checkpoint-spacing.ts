@@ -1,4 +1,9 @@
-/** The minimum size of the batches between two checkpoints, as a multiple of the later checkpoint's size. */
+/**
+ * The minimum size of the batches between two checkpoints, as a multiple of the later checkpoint's size.
+ *
+ * Batches count with their size before packing, because the time of a replay depends on that size. So with large rows,
+ * the snapshots of a folder can take more space than its log.
+ */
 const LOG_BYTES_PER_CHECKPOINT_BYTE = 4;
 
 /** The minimum bytes between checkpoints, unless the log's segments are smaller. They replay in about 0.1 s. */

@@ -3,7 +3,7 @@ import type { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import type { Key } from '../../codecs/keys/key.js';
 import { tupleOf, type AnyBatch } from '../../log/batch.js';
 
-// The keys under which the indexes of a log list its batches; docs/internals/format.md describes them.
+// The keys under which the indexes of a log list its batches; src/log/format/format.md describes them.
 
 /** How many consecutive events of a stream share an index key. A part of a long stream can then be found alone. */
 export const EVENTS_PER_KEY = 256;

@@ -1,7 +1,7 @@
 // A log records what it was set to retain. `retain` and `keep: 'all'` replace the record, and a store without them
 // gives one only to a log that has none. No store deletes batches because of the record: it tells readers whether the
 // writer does, and it keeps a writer that trims by default from deleting what the log retains.
-// docs/design/folders-and-backups.md#recorded-retention has the reasons.
+// src/store/README.md#recorded-retention has the reasons.
 
 import type { ByteLog, LogPlan } from '../../log/byte-log.js';
 import type { RetentionRecorder } from '../../log/retention/retention-record.js';

@@ -3,7 +3,11 @@ import { erasesOf } from '../../log/erasure/erasure-batch.js';
 import type { Feed, Listener } from '../../log/memory/feed.js';
 import { MemoirError } from '../../platform/errors.js';
 
-/** Ends a fork when its parent erases values, is replaced, or closes and so no longer learns of erasures. */
+/**
+ * Ends a fork when its parent erases values, is replaced, or closes and so no longer learns of erasures.
+ *
+ * An erasure cannot correct a fork, because the fork may have copied the values anywhere, under other definitions.
+ */
 export class ForkLifetime implements Listener {
   /** Called once, when the fork ends. */
   onEnd: (() => void) | undefined;

@@ -83,7 +83,13 @@ const PROBLEMS_MAX = 20;
  * the older release refuses to update a row with a longer value. A codec or transform that gives old values a new
  * meaning is not noticed either: write a step.
  *
+ * A number field that becomes an integer field is `limited`, because the older release can still write a fraction,
+ * after which the newer release is refused with `CodecChanged`. If a release has merged two names that both have data,
+ * an older release that defines both names is refused.
+ *
  * For a cluster, the verdict `overlapping` does not apply, since only one release writes.
+ *
+ * The command line cannot read logs in etcd or JetStream, so call this function for those logs.
  *
  * @param options what the release passes to `openStore`; for a cluster, also its `skipBackfill`
  * @throws (rejects) `DefinitionInvalid`; `Damaged`, `FormatUnknown`

@@ -1,6 +1,6 @@
 // A restore, a crash or a failover changes the lineage of a log, but keeps its batches up to some offset. So a snapshot
 // of a background projection records a fingerprint of the last batch that it has folded.
-// See docs/design/projections.md#background-projections.
+// See src/projections/README.md#background-projections.
 
 import { hash128 } from '../../codecs/bytes/hash128.js';
 import { SlicedRead } from '../../features/past-states/sliced-read.js';

@@ -1,5 +1,5 @@
 // How a background projection follows the rebuild of a projection that it reads.
-// See docs/design/projections.md#chained-projections.
+// See src/projections/README.md#background-projections.
 
 import { applyChange } from '../../engine/tables/apply-batch.js';
 import type { Correction, FollowerErasures } from '../../features/erasure/refolding/follower-erasure.js';

@@ -81,6 +81,9 @@ export interface ProjectOptions {
  * store that it follows. It is rebuilt if that store is restored, or if it has `from: 'rows'` and misses deleted
  * batches. To build a projection on its tables, call its own `project`.
  *
+ * A background projection has no events, so it has no event streams to read, and its `batchOf` does not find the ids of
+ * the store that it follows.
+ *
  * A read of the past at a Date waits for the batches up to that time. One without an upper bound waits for all
  * batches of the store. `now`, `read` and `live` show only what is folded.
  *
@@ -198,6 +201,10 @@ export interface ReadableStore<
    * on read-only stores, so the projection can run in another process. A projection that starts from rows or a snapshot
    * has history only from then on.
    *
+   * The scrub also checks a background projection that starts from a snapshot, unless the projection has parked
+   * batches. `project` waits for that check if the log has at most 100,000 batches, or if a fold with different source
+   * text wrote the snapshot.
+   *
    * A background projection stops when a fold fails, unless `parkedMax` lets it skip the batch, and when a pipeline
    * keeps state in plain operators. It also stops if it is built from the log and its unread batches are deleted;
    * `hold: true` keeps them.
@@ -272,6 +279,11 @@ export interface CheckableStore<
    * its old batches during `subscribe`. A store that may have to read a log always delivers them after `subscribe` has
    * returned: with `markers`, `caughtUp` says when they have arrived. If such a store closes first, the error
    * `StoreClosed` has the `offset` to resume at.
+   *
+   * A subscriber that has caught up is called before the promise of `transact` resolves. The subscriber may write to
+   * the store, and that batch is delivered after the current one. A subscriber that throws is unsubscribed, and
+   * `onError` gets the error. Downstream of `merge` or a Subject, memoir cannot catch the error, and RxJS throws it as
+   * an uncaught exception.
    *
    * - If a reader of tables resumes across an erasure or a migration, `onError` gets `ErasureMissed` or `CopyOutdated`.
    *   The latter needs a stored batch from before the migration. If the reader keeps no copy, give its stream

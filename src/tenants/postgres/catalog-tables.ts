@@ -34,7 +34,7 @@ async function hasTable(client: PostgresClient, table: string): Promise<boolean>
   return (await client.query('select to_regclass($1) is not null', [table]))[0]![0] === 't';
 }
 
-/** Finds the tables, and creates them if they are missing. docs/internals/format.md describes their columns. */
+/** Finds the tables, and creates them if they are missing. src/log/format/format.md describes their columns. */
 export async function openCatalogTables(client: PostgresClient, given: string | undefined): Promise<CatalogTables> {
   await checkTimeline(client);
   const schema = given ?? (await defaultSchema(client));

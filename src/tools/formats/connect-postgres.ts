@@ -51,6 +51,10 @@ function escapeJson(json: string): string {
   return escapeText(json).replace(/\\(?:u0000|\\)/g, (sequence) => (sequence === '\\\\' ? sequence : '␀'));
 }
 
+/**
+ * A key that is too long is shortened instead of refused, because users choose keys, and one row could otherwise stop
+ * the publisher.
+ */
 function shorten(text: string, bytesMax: number, digestBytes: number, escapeCharacter: string): string {
   const bytes = encoder.encode(text);
   if (bytes.length <= bytesMax) return text;

@@ -10,6 +10,9 @@ import { checkHandler, rightOrThrow } from './outcomes.js';
  * Of an `Error` with a string `_tag`, the caller receives the tag and the own fields, but not the message, stack or
  * cause. Any other `Error`, and a `Rejection` with your own code, counts as thrown.
  *
+ * Adding this adapter to an existing command of `createFsm` also changes the outcomes of that command's stored entries
+ * when they are applied again.
+ *
  * @example
  * ```ts
  * import { either as E } from 'fp-ts';
@@ -38,6 +41,10 @@ export function eitherHandler<Tx, I, Info, A>(
 /** The fields of an error that are meant for the operator, and not for the caller. */
 const PRIVATE_FIELDS: ReadonlySet<string> = new Set(['message', 'stack', 'cause']);
 
+/**
+ * The code of the rejection that this function creates is always `Left`, because codes are stored, and must not come
+ * from user data.
+ */
 export function errorOfLeft(left: unknown): Error {
   if (!(left instanceof Error)) return new Rejection('Left', messageOf(left), left);
   const { _tag } = left as { readonly _tag?: unknown };

@@ -7,6 +7,8 @@ export interface MirrorOptions<S extends Tables, E extends EventSchemas = NoEven
    * A `Pool` of the package `pg`. The mirror borrows one connection at a time, and does not end the pool.
    * Default: none.
    *
+   * The database must use UTF-8. The role needs `USAGE` and `CREATE` on the schema, and `TEMPORARY` on the database.
+   *
    * If a log uses the pool, all its mirrors share up to four more connections instead, and no more than its `max`.
    * These have the pool's options and listeners, but not a `connect` method that you override. Behind PgBouncer, keep
    * the connections of all mirrors fewer than `default_pool_size`, so that a session remains for the logs.
@@ -31,6 +33,14 @@ export interface MirrorOptions<S extends Tables, E extends EventSchemas = NoEven
    * Without it, the mirror keeps such events, and no migration reaches them any more. An erasure reaches them if the
    * mirror runs in the erasing process, and is refused otherwise. A mirror whose store runs no transactions, such as a
    * replica, is unknown to the erasure, and tells `onError` that it has missed one.
+   *
+   * An erasure also does not know about a mirror on a node that has never led, or a mirror whose store has had no
+   * transaction since the mirror first ran.
+   *
+   * An erasure changes the kept events just before it commits, so they lose their values even if the commit then fails.
+   * If you have removed a mirror permanently, pass `keep: ['mirror:<name>']` to `erase`.
+   *
+   * After a restore, the log's events replace the mirror's events with the same or later offsets.
    */
   readonly expireEvents?: boolean;
   /** Tells apart several mirrors in one schema or SQLite file. Default: `default`. */

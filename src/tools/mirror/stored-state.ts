@@ -1,4 +1,4 @@
-// The table `memoir_mirrors`, which has one row for each mirror. See docs/reference/export-formats.md.
+// The table `memoir_mirrors`, which has one row for each mirror. See src/tools/formats/export-formats.md.
 
 import { MemoirError, show, type Position } from '../../core/facade.js';
 import type { Database, Query, Session } from './databases/database.js';

@@ -36,7 +36,10 @@ export interface ReplayOptions<S extends Tables, E extends EventSchemas = NoEven
    * decision, the values of the batch win, and the conflict is reported.
    */
   readonly resolve?: (conflict: MergeConflict<S, E>, batch: Batch<S, E>) => ReturnType<ResolveConflict<S, E>>;
-  /** The maximum length of each list in the report; 100 by default. The counts are always complete. */
+  /**
+   * The maximum length of each list in the report; 100 by default. The counts are always complete. Pass `Infinity` if
+   * you compute corrections, such as refunds, from the report's `rows`.
+   */
   readonly listMax?: number;
   /** Called with every difference, also beyond `listMax`. If it returns a promise, the replay waits for it. */
   readonly onDifference?: (difference: ReplayDifference<S, E>) => unknown;

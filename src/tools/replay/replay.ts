@@ -8,14 +8,19 @@ import type { ReplayOptions, ReplayReport } from './replay-types.js';
 import { ReplayTarget } from './running/replay-target.js';
 
 /**
- * Runs the recorded commands of a store again on a fork, with their original times, users, ids and random numbers, and
- * reports what differs. Other batches are merged by field. A later `store.merge(fork)` applies the difference.
+ * Runs the recorded commands of a store again on a fork, with their original times, users and ids, and reports what
+ * differs. Each command gets its original values from `idFor`, `newId`, `tx.random` and `tx.nextId`. Other batches are
+ * merged by field. A later `store.merge(fork)` applies the difference.
  *
  * Some batches cannot run again. These are transactions of jobs and imports, commands without a complete record, and
  * commands that the new release lacks or whose input it refuses. The replay merges their original changes into the fork
  * instead. If the fork has changed the same field, the original batch wins, unless the replay's `resolve` decides
  * otherwise. Not all nondeterminism is noticed. The replay misses `node:crypto` values in non-key fields, and ids
  * swapped between rows of one table.
+ *
+ * If a handler rejects a command that originally succeeded, the replay assumes that this is intended in two cases: no
+ * earlier batch differed, or the handler rejects without reading data. `differences` then lists the command, but there
+ * is no warning.
  *
  * In a cluster, the leader records the commands of servers and of `node.run`, and `replay` takes `node.store`. It
  * compares the answer of a `node.run` only if the call had an `id`.

@@ -1,6 +1,10 @@
 // A user who saves a row as they have read it would erase the fields that are hidden from them, or reset them to their
 // defaults. So while the handler of a served command runs, a write of a whole row may not remove such a field, nor
 // set it to null, nor change it if it has a default. A default is never computed: `Date.now` differs between nodes.
+//
+// A whole row is the argument of `put`, or of an `insert` after a `delete` in the same command, or a patch for which
+// `isWholeRow` is true. Smaller patches, the callback of `update`, undo, redo and `store.run` are not checked. Neither
+// is a fallback such as Zod's `catch`, or a default that only the input's schema has.
 
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { mayHaveDefault } from '../../codecs/standard-schema/schema-defaults.js';

@@ -57,6 +57,8 @@ export interface ConnectOptions<S extends Tables, C, U extends User = User> {
    *
    * The database holds the rows of the most recently active tab only. To make a query available offline on every page,
    * subscribe to it whenever a page loads.
+   *
+   * React Native has no IndexedDB, so a client there cannot keep its commands across restarts.
    */
   readonly storage?: string;
   /**
@@ -193,6 +195,14 @@ export interface Client<S extends Tables, C> extends Disposable {
    * Emits the result of a query immediately, and again whenever it changes. The query's rows are synced while it has
    * subscribers. The observable fails with a `ServerError` if the server refuses the query, and with `StoreClosed` if
    * the client was closed before the subscription.
+   *
+   * A query is loaded immediately, also offline, if other live queries have synced its rows. That holds for a row by
+   * its primary key, and for a query that only adds conditions to a synced query, whatever its order or measures. A
+   * synced query that has reached its `limit` covers only lists within its rows, in the same order.
+   *
+   * The client moves from one consistent state of the server to the next, so its queries agree with each other, and it
+   * never shows an older state unless the store is restored. To query a projection, add its tables to the option
+   * `tables`.
    */
   live<A, B = unknown>(query: Query<A, View<S>, B>): Observable<Synced<ServedResult<A, B>>>;
   /**
@@ -238,6 +248,10 @@ export interface Client<S extends Tables, C> extends Disposable {
   /**
    * Undoes the user's newest command that has the option `canUndo`. It is queued like a command, and takes effect when
    * the server has run it. If that command is still queued, the undo takes back no other, even if it is rejected.
+   *
+   * All tabs and devices of a user share the undo and redo stacks, which reach back at most 100,000 batches of the
+   * whole store. Commands that were rejected, changed nothing or lack `canUndo` are skipped, so show the returned name
+   * to the user. A command that emits events also needs the option `compensate`.
    *
    * The undo of a queued command resolves with null if that is rejected or changes nothing. An undo is rejected with
    * `UndoNotAllowed` if `canUndo` refuses, and with `Conflict` if any field of its rows has changed since. The command

@@ -9,7 +9,8 @@ const SKIPPED: Synced<undefined> = { value: undefined, isLoading: false };
 /**
  * Subscribes to a query on a client or a local store. Returns `{ value, isLoading }`, and re-renders the component when
  * the result changes. Unchanged rows keep their identity. A query of `memoir/query` may be recreated on each render.
- * If the query is undefined, the hook subscribes to nothing: `value` is undefined, and `isLoading` is false.
+ * Wrap a query that is a plain function in `useCallback`, or the hook subscribes again at each render. If the query is
+ * undefined, the hook subscribes to nothing: `value` is undefined, and `isLoading` is false.
  *
  * @throws the error of the query, for an error boundary
  *

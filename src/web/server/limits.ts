@@ -48,6 +48,8 @@ export interface ServerLimits {
   /**
    * The maximum memory that the server holds for all its users, in estimated bytes: results, subscriptions, rebuilt
    * states, pinned history and unread answers. Default: a third of the heap's limit.
+   *
+   * If the runtime does not report the heap's limit, the server assumes 1 GiB.
    */
   readonly memoryPerProcess?: number;
   /** The maximum part of that memory per user, in bytes. Default: half of `memoryPerProcess`. */

@@ -14,6 +14,9 @@ export interface Login<U extends User = User> {
  * Finds the user of a request, for example by its cookie or bearer token; undefined or null if there is none. While a
  * stream is open, it is called again with the same arguments: see `reauthenticateMs`.
  *
+ * To admit anonymous visitors, return a user for them too. Callers with the same `user.id` share their limits and their
+ * command ids.
+ *
  * @param source the second argument of the handler; with `nodeHandler`, the request of Node or Express
  */
 export type Authenticate<U extends User = User> = (

@@ -71,10 +71,10 @@ export interface ServeOptions<
    * Tells a process that cannot write where to forward commands. Cookies and other headers are forwarded too, and the
    * writer authenticates the request again. Its `source` is then the forwarded request, and its `Set-Cookie` is
    * dropped. Without a shared `secret`, it sees the URL from this function, where any client can claim `https:`. If it
-   * does not answer within 10 s, the caller gets 503. Without this option, a read-only store or a replica answers 403.
-   * Default: none.
+   * does not answer within 10 s, the caller gets 503. Without this option, a read-only store or a replica answers 403,
+   * and a process of a shared log that cannot write answers 503. Default: none.
    *
-   * You need no sticky sessions.
+   * For example, pass `(address) => address && address + '/api'`. You need no sticky sessions.
    */
   readonly forward?: Forward;
   /**
@@ -98,6 +98,9 @@ export interface ServeOptions<
   /**
    * Records each command in its batch, with its input and user, so that it can be replayed. Clients never see the
    * records. For a node, give this option to its release instead. `createFsm` records nothing. Default: false.
+   *
+   * A record stays as long as its batch, also for a rejected command. Backups, replicas and readers of change streams
+   * get the record.
    */
   readonly record?: boolean | RecordingOptions<NoInfer<U>> | BeforeInference<NoInfer<U>>;
   /**
@@ -126,6 +129,8 @@ export interface ServeOptions<
   /**
    * Other origins whose pages may send requests with cookies (CORS), such as `['https://app.example.org']`. Default:
    * none.
+   *
+   * To send cookies from such a page, give the client a `fetch` that sets `credentials: 'include'`.
    */
   readonly origins?: readonly string[];
   /**

@@ -112,6 +112,9 @@ export function serve<
  * Makes a store available over HTTP. The returned handler works in any runtime or framework that uses the standard
  * `Request` and `Response`; for node:http and Express, pass it to `nodeHandler` of `memoir/server/node`.
  *
+ * In Hono, write `app.all('/api/*', mount(handler))`, with `mount` from `hono/mount`. In Bun, write
+ * `Bun.serve({ fetch: handler })`.
+ *
  * Reading a very large batch from the past blocks all users, about as long as writing it did. So write large imports in
  * transactions of a few thousand rows.
  *

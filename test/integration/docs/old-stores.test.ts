@@ -8,10 +8,10 @@ import { beforeAll, describe, it } from 'vitest';
 import { createDatabase } from '../../support/databases/shared-postgres.js';
 import { suiteFolder } from '../../support/folders/temporary-folders.js';
 import { blocksIn, isRun } from '../../support/repository/doc-blocks.js';
-import { filesIn } from '../../support/repository/repository.js';
+import { filesIn, isUserPage } from '../../support/repository/repository.js';
 import { expectOutput, runBlocks, type Report } from '../../support/repository/run-doc-blocks.js';
 
-const blocks = filesIn('.', (path) => /^(README|docs\/.+)\.md$/.test(path))
+const blocks = filesIn('.', isUserPage)
   .flatMap((page) => blocksIn(page))
   .filter((block) => block.ignored === undefined && isRun(block) && /\bopenStore\(/.test(block.code))
   .map((block) => ({

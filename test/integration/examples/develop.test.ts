@@ -1,4 +1,4 @@
-// Runs the recipes of docs/start/develop.md on the files of the web tutorial.
+// Runs the recipes of docs/data/develop.md on the files of the web tutorial.
 
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -39,8 +39,8 @@ function bundleEntries(outdir: string): readonly (readonly [string, string])[] {
 function createProject(): string {
   const dir = realpathSync(testFolder());
   const write = (name: string, text: string): void => writeFileSync(join(dir, name), text);
-  for (const page of ['web-application', 'develop']) {
-    const text = readFileSync(join(root, `docs/start/${page}.md`), 'utf8');
+  for (const page of ['web/web-application', 'data/develop']) {
+    const text = readFileSync(join(root, `docs/${page}.md`), 'utf8');
     for (const [, name, code] of text.matchAll(/^```.+\n\/\/ (\S+)\n([^]*?)^```/gm)) write(name!, code!);
   }
   const entries = bundleEntries(join(dir, 'bundles'));
@@ -85,6 +85,29 @@ Object.assign(window, { desk, newest });
 import.meta.hot.accept();
 `;
 
+// The page says that RxJS's `TestScheduler` can drive a store of `createStore`.
+const MARBLE_TEST = `
+import { createStore, table } from 'memoir';
+import { debounceTime } from 'rxjs';
+import { TestScheduler } from 'rxjs/testing';
+import { expect, test } from 'vitest';
+import * as z from 'zod';
+
+const store = createStore({
+  tables: { notes: table(z.object({ id: z.string() }), { primaryKey: 'id' }) },
+});
+const count = store.live((db) => String(db.notes.size));
+
+test('the count follows the writes', () => {
+  const scheduler = new TestScheduler((actual, expected) => expect(actual).toEqual(expected));
+  scheduler.run(({ cold, expectObservable }) => {
+    cold('---ab---c').subscribe((id) => store.transact((tx) => tx.notes.insert({ id })));
+    expectObservable(count).toBe('0--12---3');
+    expectObservable(count.pipe(debounceTime(2))).toBe('--0---2---3');
+  });
+});
+`;
+
 it('passes the tests with fake timers and marbles', async () => {
   const args = [
     join(root, 'node_modules/vitest/vitest.mjs'),
@@ -95,6 +118,7 @@ it('passes the tests with fake timers and marbles', async () => {
     '--testTimeout=0',
   ];
   const cwd = createProject();
+  writeFileSync(join(cwd, 'notes.test.js'), MARBLE_TEST);
   await promisify(execFile)(process.execPath, args, { cwd });
   const report: unknown = JSON.parse(readFileSync(join(cwd, 'report.json'), 'utf8'));
   expect(report).toMatchObject({ numPassedTests: 2, success: true });

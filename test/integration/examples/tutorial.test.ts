@@ -16,7 +16,7 @@ const cwd = suiteFolder();
 
 /** Saves each block of the tutorial under the name in its first line. `memoir` stands for the sources. */
 beforeAll(() => {
-  const text = readFileSync(join(root, 'docs/start/web-application.md'), 'utf8');
+  const text = readFileSync(join(root, 'docs/web/web-application.md'), 'utf8');
   for (const [, code, name] of text.matchAll(/^```.+\n(\/\/ (\S+)\n[^]*?)^```$/gm))
     writeFileSync(join(cwd, name!), code!);
   writeFileSync(join(cwd, 'package.json'), '{"type":"module"}');

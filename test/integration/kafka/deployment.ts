@@ -13,7 +13,7 @@ import { root } from '../../support/repository/repository.js';
 import type { Rows, Write } from './application.js';
 import { startBroker } from './broker.js';
 
-const PATH = 'docs/recipes/kafka.md';
+const PATH = 'examples/recipes/kafka.md';
 export const PAGE = readFileSync(join(root, PATH), 'utf8');
 export const PATIENCE = { interval: 500, timeout: 400_000 };
 

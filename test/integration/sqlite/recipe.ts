@@ -8,7 +8,7 @@ import { suiteFolder } from '../../support/folders/temporary-folders.js';
 import { blocksIn } from '../../support/repository/doc-blocks.js';
 import { root } from '../../support/repository/repository.js';
 
-const PAGE = 'docs/recipes/sqlite.md';
+const PAGE = 'examples/recipes/sqlite.md';
 
 interface Adapter {
   sqliteLog(this: void, file: string, options?: Omit<SharedLogOptions, 'name'>): SharedLogPlan;

@@ -1,4 +1,4 @@
-// A release that cannot read the stores does not start. See docs/design/shared-logs-and-tenants.md#checking-a-release.
+// A release that cannot read the stores does not start. See src/tenants/README.md#checking-a-release.
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 

@@ -1,4 +1,4 @@
-// The recipe docs/recipes/locks.md on real Raft.
+// The recipe examples/recipes/locks.md on real Raft.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 

@@ -13,7 +13,7 @@ const STORED_ROWS = `new Promise((resolve) => {
   };
 })`;
 
-/** The page of docs/start/web-application.md in a tab. Each call waits for what it needs. */
+/** The page of docs/web/web-application.md in a tab. Each call waits for what it needs. */
 export class TutorialPage {
   constructor(readonly tab: BrowserTab) {}
 

@@ -38,6 +38,9 @@ export function filesIn(folder: string, accepts: (path: string) => boolean = () 
   return found.toSorted((a, b) => (a.path < b.path ? -1 : 1));
 }
 
+/** Whether a file is a page whose programs a user may run: the README, the manual, or a recipe. */
+export const isUserPage = (path: string): boolean => /^(README|docs\/.+|examples\/recipes\/.+)\.md$/.test(path);
+
 /** The source files of the entries that package.json exports. */
 export function entryFiles(): string[] {
   const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as {

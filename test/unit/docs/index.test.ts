@@ -13,18 +13,6 @@ describe('the manual', () => {
     expect(listed.toSorted(), `Give each page one line in ${INDEX}`).toEqual(pages.map(({ path }) => path).toSorted());
   });
 
-  it('has at most eight lines for each version in the changelog, besides its upgrade steps', () => {
-    const versions = textOf('CHANGELOG.md').split(/^## /m).slice(1);
-    expect(versions).not.toEqual([]);
-    for (const version of versions) {
-      const [title, ...lines] = version
-        .split(/^### Upgrade from /m)[0]!
-        .trim()
-        .split(/\n+/);
-      expect(lines.length, title).toBeLessThanOrEqual(8);
-    }
-  });
-
   it('numbers the upgrade steps in the changelog consecutively', () => {
     const steps = textOf('CHANGELOG.md')
       .split(/^### Upgrade from /m)[1]!

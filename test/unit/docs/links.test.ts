@@ -12,8 +12,10 @@ const code = ['src', 'test', 'examples', 'scripts', 'bench']
   .map(({ text }) => text)
   .join('\n');
 
-/** The path of a page from the root, and the anchor of a heading, which is required for a design page. */
-const CITATION = /\b(docs\/[\w/-]+\.md|test\/README\.md)(?:#([\w-]+))?/g;
+const ARCHITECTURE = 'docs/design/architecture.md';
+
+/** The path of a page from the root, and the anchor of a heading, which is required for the design of a subject. */
+const CITATION = /\b((?:docs|src|raftd|examples|test)\/[\w/-]+\.md)(?:#([\w-]+))?/g;
 
 /** A document without its code blocks, which `test/unit/repository/docs.slow.test.ts` checks. */
 const proseOf = (text: string): string => text.replaceAll(/^(`{3,})[^\n]*\n[\s\S]*?^\1\s*$/gm, '');
@@ -28,8 +30,10 @@ const anchorsOf = (text: string): readonly string[] =>
   );
 
 it('finds the page and the heading that each comment cites', () => {
+  // These files name the pages of a fixture, or of the previous release.
+  const isAboutOtherPages = (path: string) => /^test\/(package\/site|compatibility\/previous-release)\//.test(path);
   const sources = ['src', 'cli/src', 'raftd', 'scripts', 'bench', 'examples', 'test', '.ci'].flatMap((folder) =>
-    filesIn(folder, (path) => !path.startsWith('test/package/site/'), /\.(tsx?|mjs|go)$/),
+    filesIn(folder, (path) => !isAboutOtherPages(path), /\.(tsx?|mjs|go)$/),
   );
   const citations = sources.flatMap(({ path, text }) =>
     Array.from(text.matchAll(CITATION), ([cited, page, anchor]) => ({ where: `${path}: ${cited}`, page, anchor })),
@@ -37,7 +41,9 @@ it('finds the page and the heading that each comment cites', () => {
   const broken = citations.filter(({ page, anchor }) => {
     const cited = documents.find(({ path }) => path === page);
     if (cited === undefined) return true;
-    return anchor === undefined ? page!.startsWith('docs/design/') : !anchorsOf(cited.text).includes(anchor);
+    return anchor === undefined
+      ? page!.startsWith('docs/design/') && page !== ARCHITECTURE
+      : !anchorsOf(cited.text).includes(anchor);
   });
   expect(citations.length).toBeGreaterThan(100);
   expect(broken.map(({ where }) => where)).toEqual([]);

@@ -37,7 +37,7 @@ describe('the programs of the recipes', () => {
     ['presence', ['presence']],
     ['statecharts', ['statecharts']],
   ])('have the code that their pages show: %s', (page, programs) => {
-    const path = `docs/recipes/${page}.md`;
+    const path = `examples/recipes/${page}.md`;
     const known = new Set(programs.flatMap((name) => programOf(name).split('\n')));
     const shown = blocksIn({ path, text: read(path) }).flatMap(({ code }) => code.split('\n'));
     // A page opens its store in a fixed folder, and a program in a temporary one.

@@ -33,17 +33,17 @@ describe('the wallet', () => {
       return { status, stdout, stderr };
     };
     const first = run();
-    expect(first).toEqual({ status: 0, stdout: expect.stringContaining("method: 'card'"), stderr: '' });
+    expect(first).toEqual({ status: 0, stdout: expect.stringContaining("[ 'florist' ]"), stderr: '' });
     expect(run()).toEqual(first);
   });
 
-  it('fails its test with the message in the tutorial if the reader breaks the overdraft rule', async () => {
-    const [, rule, broken, message] = /change\s`(.+?)`\sto\s`(.+?)`.+?stops\swith\s`(.+?)`/s.exec(tutorial!.text)!;
+  it('fails with the error that the tutorial names if the reader makes a payment invalid', async () => {
+    const [, valid, invalid, code] = /change\s`(.+?)`\sto\s`(.+?)`.+?stops\swith\s`(.+?)`/s.exec(tutorial!.text)!;
     const cwd = testFolder();
     symlinkSync(join(root, 'node_modules'), join(cwd, 'node_modules'), 'junction');
-    writeFileSync(join(cwd, 'wallet.ts'), example!.text.replace(rule!, broken!));
+    writeFileSync(join(cwd, 'wallet.ts'), example!.text.replace(valid!, invalid!));
     const program = await buildProgram(join(cwd, 'wallet.ts'));
     const { status, stderr } = spawnSync(process.execPath, [program], { cwd, encoding: 'utf8' });
-    expect({ status, stderr }).toEqual({ status: 1, stderr: expect.stringContaining(message!) });
+    expect({ status, stderr }).toEqual({ status: 1, stderr: expect.stringContaining(`code: '${code!}'`) });
   });
 });

@@ -6,11 +6,11 @@ import { beforeAll, describe, expect, it } from 'vitest';
 
 import { suiteFolder } from '../../support/folders/temporary-folders.js';
 import { blocksIn, claimsIn, exampleBlocks, instrumented, isRun } from '../../support/repository/doc-blocks.js';
-import { filesIn, root } from '../../support/repository/repository.js';
+import { filesIn, isUserPage, root } from '../../support/repository/repository.js';
 import { expectOutput, runBlocks, type Report } from '../../support/repository/run-doc-blocks.js';
 import { parse } from '../../support/repository/source.js';
 
-const documents = [...filesIn('.', (path) => path === 'README.md'), ...filesIn('docs', (path) => path.endsWith('.md'))];
+const documents = filesIn('.', isUserPage);
 const sources = filesIn('src', (path) => path.endsWith('.ts')).map(parse);
 const blocks = [...documents.flatMap((one) => blocksIn(one)), ...sources.flatMap(exampleBlocks)];
 const live = blocks.filter((block) => block.ignored === undefined);

@@ -15,11 +15,17 @@ import { filesIn } from '../../support/repository/repository.js';
 /** How long a program may run on a busy machine, in ms. */
 const RUN_MS_MAX = 30_000;
 
-const folder = suiteFolder();
-const documents = [
-  ...filesIn('.', (path) => path === 'README.md'),
-  ...filesIn('docs/start', (path) => path.endsWith('.md')),
+/** The README, the tutorial, and the guides to the three uses. */
+const FIRST_PAGES = [
+  'README.md',
+  'docs/changes/subscribe.md',
+  'docs/cluster/state-machine.md',
+  'docs/history/replay.md',
+  'docs/start/tutorial.md',
 ];
+
+const folder = suiteFolder();
+const documents = filesIn('.', (path) => FIRST_PAGES.includes(path));
 const programs = documents
   .flatMap((document) => blocksIn(document))
   .filter(({ ignored, code }) => ignored === undefined && !code.includes('.listen('))
@@ -31,9 +37,9 @@ beforeAll(() => {
   for (const { source, code } of programs) writeFileSync(source, code);
 });
 
-it('finds programs in the README and in docs/start', () => {
+it('finds a program on each of these pages', () => {
   const pages = programs.map(({ name }) => name.split(':')[0]);
-  expect(pages).toEqual(expect.arrayContaining(['README.md', 'docs/start/state-machine.md']));
+  expect(new Set(pages)).toEqual(new Set(FIRST_PAGES));
 });
 
 it.each(programs)('$name ends by itself, without an error or a warning', ({ source }) => {

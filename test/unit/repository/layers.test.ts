@@ -5,7 +5,7 @@ import { expect, it } from 'vitest';
 
 import { filesIn, root } from '../../support/repository/repository.js';
 
-const page = readFileSync(join(root, 'docs/internals/architecture.md'), 'utf8');
+const page = readFileSync(join(root, 'docs/design/architecture.md'), 'utf8');
 const FEATURES = [...page.matchAll(/^\| `(features\/[\w-]+)`/gm)].map((row) => row[1]!);
 
 const IN_MEMORY = ['platform', 'codecs', 'log', 'engine', 'txn', 'core', 'query', 'projections'];

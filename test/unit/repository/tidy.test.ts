@@ -90,7 +90,7 @@ describe('the repository', () => {
   });
 
   it('names releases by their numbers, except where their commits are listed', () => {
-    const list = 'docs/internals/format.md';
+    const list = 'src/log/format/format.md';
     const pages = all.filter(({ path }) => /^(docs\/.*|\w+)\.md$/.test(path) && path !== list);
     const problems = pages.filter(({ text }) => /(`|commit )(?=[a-f]*\d)(?=\d*[a-f])[\da-f]{7,12}\b/.test(text));
     expectNone(

@@ -1,5 +1,5 @@
 // The types that serve completion must not change which programs compile, or what is inferred
-// (docs/internals/architecture.md#public-types).
+// (docs/design/architecture.md#public-types).
 import * as t from 'io-ts';
 import { expectTypeOf, it } from 'vitest';
 

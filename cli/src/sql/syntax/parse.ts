@@ -15,7 +15,14 @@ export interface Syntax {
   readonly tokens: Tokens;
 }
 
-/** Parses one `select` with the parser of PostgreSQL. @throws `Failure` */
+/**
+ * Parses one `select` with the parser of PostgreSQL.
+ *
+ * That parser knows every construct, so memoir can tell an unsupported `union` from a typing error. The parser is
+ * large, so it is loaded only when a statement runs.
+ *
+ * @throws `Failure`
+ */
 export async function parse(given: string): Promise<Syntax> {
   const text = textForParser(given);
   await loadModule();

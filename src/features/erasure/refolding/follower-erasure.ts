@@ -32,6 +32,9 @@ export interface Correction extends Revision {
 /**
  * Propagates a store's erasures to a background projection. The rows folded so far may contain erased values, while the
  * remaining batches do not. So the projection is corrected with its next batch, however far behind it is.
+ *
+ * `erase` does not wait for a background projection, because the projection's retries can take minutes. Rows that
+ * cannot be corrected are discarded, because a search for texts would leave derived values in them.
  */
 export class FollowerErasures {
   readonly #follower: FollowerParts;

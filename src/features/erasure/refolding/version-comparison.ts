@@ -1,5 +1,5 @@
 // Decides which recorded row versions of a projection survive an erasure.
-// See docs/design/erasure.md#recorded-row-versions.
+// See src/features/erasure/README.md#recorded-row-versions.
 //
 // - A version stays if it is older than the first erased input, or equals the fold of the erased log.
 // - Any other version may hold erased data. Its row is removed from the log until the next version that stays.

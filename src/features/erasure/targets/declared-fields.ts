@@ -26,6 +26,9 @@ export function allRules({ events, personalMeta = [] }: Declarations): readonly 
 /**
  * Validates the declarations of personal fields: a wrong name would leave data unerased.
  *
+ * Every defined event type needs a declaration, which can be empty, even if the log has no such event. The refusal
+ * therefore does not depend on the data, so a test finds it.
+ *
  * @throws `DefinitionInvalid`
  */
 export function checkRules({ settings, engine }: ErasureParts): void {
@@ -39,7 +42,11 @@ export function checkRules({ settings, engine }: ErasureParts): void {
   );
 }
 
-/** Replaces the fields of events and `meta` that are declared as personal, if they belong to an erased row. */
+/**
+ * Replaces the fields of events and `meta` that are declared as personal, if they belong to an erased row.
+ *
+ * A declaration does not prove that nothing else is personal, so declared data are searched too.
+ */
 export class DeclaredFields {
   readonly #patches: RowPatches;
   readonly #metaRules: readonly PersonalRule[];

@@ -1,5 +1,5 @@
 // Computes a decider's state from one that was kept, and the events after it.
-// See docs/design/tables-and-memory.md#counted-memory for the memory.
+// See src/log/README.md#counted-memory for the memory.
 //
 // Invariants:
 // - A kept state is checked against the stream when it is used. It is used only if a fold from the start would succeed,

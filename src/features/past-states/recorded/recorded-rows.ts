@@ -1,5 +1,5 @@
 // Finds the rows of a projection's table in a state that no replay reaches without an obstacle.
-// See docs/design/the-past.md#the-recorded-past.
+// See src/features/past-states/README.md#the-recorded-past.
 //
 // The changes of a generation continue from what its first writer recovered: a snapshot and the later batches, without
 // the rows and fields that this writer could not read. The log does not say which snapshot that was. So each choice is

@@ -2,7 +2,13 @@ import { digestOf } from '../../../codecs/schema-history/digests.js';
 import type { AnyChange } from '../../../log/batch.js';
 import { rowOf } from './ack-window.js';
 
-/** A digest of the keys of each table's rows: the sum of their hashes, so that it can follow the changes. */
+/**
+ * A digest of the keys of each table's rows: the sum of their hashes, so that it can follow the changes.
+ *
+ * The rows that `where` selects can change while its source text stays the same, and a bundler can change the text
+ * alone. So a starting subscription compares these digests with the keys that `where` selects now, before it emits its
+ * first message.
+ */
 export type KeyDigests = Map<string, number>;
 
 /** Sums of numbers with this many hexadecimal digits are exact. */

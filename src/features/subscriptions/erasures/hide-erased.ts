@@ -1,4 +1,5 @@
-// Keeps erased values out of `changes`, `follow` and `consume`. See docs/design/erasure.md#streams-and-subscriptions.
+// Keeps erased values out of `changes`, `follow` and `consume`.
+// See src/features/erasure/README.md#streams-and-subscriptions.
 
 import { convertsRowsOf } from '../../../codecs/evolution/converted-tables.js';
 import type { AnyBatch } from '../../../log/batch.js';

@@ -13,7 +13,12 @@ import { insist } from '../requests/requests.js';
 
 const NOT_DONE = 'no history was deleted';
 
-/** Implements `node.deleteHistory`. */
+/**
+ * Implements `node.deleteHistory`.
+ *
+ * The stored result of a command with an id can contain data of the deleted batches. Deleting that result's row would
+ * let a retry run the command again, so the leader replaces the result with the refusal `ResultDeleted`.
+ */
 export async function deleteOnMembers(host: NodeHost, given: number, waitsForSubscribers: boolean, deadline: Abort) {
   await host.reads.catchUp(deadline, NOT_DONE);
   const { appliedIndex, state } = host;

@@ -9,6 +9,9 @@ export type Backup = Uint8Array | AsyncIterable<Uint8Array> | LogPlan;
 /**
  * Implements `node.restore`. The leader opens a copy of the backup as `openStore` would, so data that do not fit its
  * release are refused before the cluster changes.
+ *
+ * A restore keeps the backup's history by default, because subscribers would otherwise lose the events that they have
+ * not received yet.
  */
 export async function restoreOnMembers(
   host: NodeHost,

@@ -166,6 +166,10 @@ function changesOf(
   }
 }
 
+/**
+ * The first claim chooses the lineage. A configured name would be the same after the cluster was set up again, and old
+ * positions would then seem valid.
+ */
 function firstClaim(state: ReplicatedState, { lineage, upgrade }: Claim, entry: number): Partial<ReplicatedState> {
   if (upgrade === undefined) return { lineage };
   const { head, hash, deleted, positions } = upgrade;

@@ -1,6 +1,6 @@
 // The entries of memoir 0.13 and earlier. An envelope has the format (1 byte), the release (4, little-endian), the term
 // (8, float64), the id of the proposal (8), and an encoded command or a control message as JSON. The commands of
-// `createFsm` have no envelope. See docs/internals/format.md.
+// `createFsm` have no envelope. See src/log/format/format.md.
 
 import type { Digests } from '../../../store/facade.js';
 import type { Entry } from '../../types.js';

@@ -31,7 +31,7 @@ import {
 import { oldPositions } from './old-positions.js';
 import { codecsOf, isBehindSnapshot, Replay } from './replay.js';
 
-/** The content of the file `memoir-agreement`. See docs/internals/format.md. */
+/** The content of the file `memoir-agreement`. See src/log/format/format.md. */
 interface Agreement {
   readonly lineage: string;
   readonly stateId: string;

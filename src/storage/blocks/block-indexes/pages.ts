@@ -6,7 +6,7 @@ import { binarySearch } from '../../../platform/collections/binary-search.js';
 import type { OffsetRange } from '../../../log/history/archive.js';
 import { RUN_SIZES } from './run-sizes.js';
 
-// The postings of a run as bytes; docs/internals/format.md describes them.
+// The postings of a run as bytes; src/log/format/format.md describes them.
 
 /** All that is needed to read and verify an entry without the rest of its block. */
 export interface EntryLocation {

@@ -1,5 +1,5 @@
 // A tenant does not record releases deployed while it is closed, so its backup includes the release list of its set.
-// See "Many stores" and "Backups" in docs/internals/format.md.
+// See "Many stores" and "Backups" in src/log/format/format.md.
 import { basename, dirname, resolve } from 'node:path';
 
 import { crc32c } from '../../../codecs/bytes/crc32c.js';

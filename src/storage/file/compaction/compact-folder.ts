@@ -1,5 +1,7 @@
 // - A compaction needs no free space: it reads the log as a follower does, and removes whole files.
 // - It removes segments oldest first, and never the newest, so the log is valid after every step.
+// - There is no reserve file for a full disk: each tenant would pay for one, and another process could take the freed
+//   space.
 import { checkFlag, checkOptions, MemoirError, show } from '../../../platform/errors.js';
 import { removeManifest } from '../backup/backup-record.js';
 import { removeAll } from '../backup/folders.js';

@@ -54,7 +54,7 @@ export interface Write {
  * Chooses between Node's thread pool and the calling thread, for the writes to a file. The pool costs two wake-ups of a
  * thread, which take half as long as a synced write to a fast disk. So a write blocks if the program has been doing
  * little else than waiting for one quick write to this file after the other.
- * See docs/design/folders-and-backups.md#blocking-writes.
+ * See src/storage/README.md#blocking-writes.
  */
 export class BlockingWrites {
   readonly #elapsed: () => number;

@@ -6,7 +6,13 @@ import type { Segment } from '../segments/segment.js';
 import { matchingHead, type StoredHead } from './index-head.js';
 import { OpenFiles } from './open-files.js';
 
-/** The index files of a folder that describe the present content of their segments. */
+/**
+ * The index files of a folder that describe the present content of their segments.
+ *
+ * Each segment has its own index, because one B-tree for the whole log would be a second structure that must survive
+ * crashes, deletions and erasures. Opening a folder skips the blocks that an index covers, so damage in an old segment
+ * is found only by `verify`, or by the read that reaches it.
+ */
 export class FolderIndexes {
   /** By the name of the file. */
   readonly #heads: ReadonlyMap<string, StoredHead>;

@@ -30,7 +30,7 @@ const TRAILER_BYTES = 8;
 /** The end of a block: `previous` and `crc` of its last entry, and the sync marker, which is a hash of the header. */
 export const TAIL_BYTES = 36;
 
-/** The beginning of an index file; docs/internals/format.md describes it. */
+/** The beginning of an index file; src/log/format/format.md describes it. */
 export interface IndexHead {
   /** The newest erasure of the log. An erasure can change a segment without changing its size or its digests. */
   readonly erasure: number;

@@ -3,6 +3,9 @@
 // - The statement only handles the plain case. A call that it skips runs alone, and gets its outcome from that.
 // - If the server refuses the statement, it has changed nothing, and all its calls run alone.
 // - If the connection fails, each call is repeated within its own time limit, and knows whether it may have committed.
+//
+// Calls are combined instead of prepared, because prepared statements do not work through every pooler, and each append
+// would still need its own commit.
 import { detached } from '../../../platform/async/async-context.js';
 import { platform } from '../../../platform/platform.js';
 import { closedError, type PostgresCall, type PostgresClient, type Query } from '../postgres-client.js';

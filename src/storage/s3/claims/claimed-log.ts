@@ -57,7 +57,8 @@ const OPTIONS = [...BUCKET_OPTIONS, ...RETENTION_OPTIONS, ...SCHEDULE_OPTIONS, '
  * - `openStore` waits while another program has the claim, and restores the backup if the folder is empty. If the
  *   bucket is unavailable, it opens a folder that has data, and rejects for an empty one.
  * - If the claim has expired, for example during a pause of the process, a write waits up to five seconds for one
- *   renewal. A store with `sync: true` cannot wait.
+ *   renewal. If that renewal fails, no write waits again for four fifths of `takeoverMs`. A store with `sync: true`
+ *   cannot wait, nor can `addTable`, or `nextId` in a `transactAsync` that began before the pause.
  * - While the claim is not renewed, transactions reject with `LogRefused` and the reason `ClaimExpired`, and effects
  *   and timers wait. A transaction that was being written when the claim expired rejects with `OutcomeUnknown`.
  * - `store.close()` uploads the rest and releases the claim, or rejects. The next program's effects, subscriptions and
@@ -74,11 +75,15 @@ const OPTIONS = [...BUCKET_OPTIONS, ...RETENTION_OPTIONS, ...SCHEDULE_OPTIONS, '
  * the claim. The next program then gets either a handover, or a restore after `takeoverMs`.
  *
  * - `store.restore()` is refused. Restore the backup to a moment instead.
+ * - Do not call `restoreBackup({ ifEmpty })` or `memoir restore --if-empty` before opening. That would turn each
+ *   handover into a restore, which pauses effects or is refused.
+ * - A handover was clean if `memoir info s3://…` shows the same generation as before.
  * - The first deploy with a claim must not overlap. A program without one does not make its successor wait.
  * - `memoir backup` is refused while the claim is renewed.
  * - An idle program renews its claim every ten seconds, which makes about 260,000 writes a month.
  * - Nodes and tenants take no claim. They need a disk that they keep, or for tenants PostgreSQL.
- * - `metrics({ shop: store, backup: log })` measures the backup.
+ * - `metrics({ shop: store, backup: log })` measures the backup. Wrong credentials and a deleted bucket count as an
+ *   outage, so alert on `memoir_backup_age_seconds`.
  *
  * @throws `OptionInvalid`
  * @example

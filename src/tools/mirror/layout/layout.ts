@@ -37,6 +37,7 @@ const RESERVED = /^(sqlite_|memoir_)/i;
 /** Longer keys are hashed, since a B-tree entry in PostgreSQL has at most about 2,700 bytes. */
 const KEY_LENGTH_MAX = 200;
 
+/** No name or value may stop a mirror, because a stopped mirror would also stop receiving erasures. */
 export function layoutOf(
   tables: CurrentSchema['tables'],
   events: NonNullable<CurrentSchema['events']>,

@@ -16,7 +16,11 @@ import type { OriginalNumbers } from './original-numbers.js';
 import { isCopiedWhole, programChanges, programTableChanges } from './program-changes.js';
 import { firedTimer, renumberTimers, repeatFiring, repeatTimerChange } from './timers.js';
 
-/** Applies a batch's changes and events in a transaction of the fork, without running the code that produced them. */
+/**
+ * Applies a batch's changes and events in a transaction of the fork, without running the code that produced them.
+ *
+ * In an unresolved conflict, the original batch wins. Otherwise a later merge of the fork would revert real work.
+ */
 export function mergeBatch(
   parts: FullParts,
   tx: OpenTransaction,

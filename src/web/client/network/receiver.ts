@@ -7,6 +7,8 @@
 // - A state tells which of the stored commands it includes. So a stream reports on the tabs that have commands in the
 //   queue, and on any other tab of the user whose commands have run lately or run while it is open.
 // - Only an answer to `sync` deletes the rows of a store that is refused, so a late answer cannot delete newer ones.
+// - If the server refuses the client's store, the client deletes its rows but keeps its commands, because the user may
+//   be granted the store later.
 
 import { backoffMs, type Backoff, type Tables } from '../../../core/facade.js';
 import { ANY_CLIENT, CLIENTS_MAX, type SyncRequest } from '../../protocol/sync.js';

@@ -1,5 +1,5 @@
 // The server keeps a result or a rejection until the client's next command confirms it. A client that has no next
-// command sends `memoir.confirm` instead (docs/design/servers-and-clients.md#queued-commands).
+// command sends `memoir.confirm` instead (src/web/client/README.md#queued-commands).
 //
 // Invariants:
 // - A confirmation is sent only while all of this client's commands have outcomes: it would drop any other.

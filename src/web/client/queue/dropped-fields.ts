@@ -1,5 +1,5 @@
 // In a row, `undefined` removes a field. In a command's input, it counts as missing, and programs rely on that
-// (docs/design/servers-and-clients.md#queued-commands). So the client dry-runs the handler with and without the
+// (src/web/client/README.md#queued-commands). So the client dry-runs the handler with and without the
 // undefined properties, and warns if the writes differ.
 
 import { equalPlain, getOwn, isPlainObject, type Warn } from '../../../core/facade.js';

@@ -1,5 +1,5 @@
 // An undo behind a queued command means that command, even if the server then rejects it. So the undo has the command's
-// id as its input (docs/design/servers-and-clients.md#queued-commands).
+// id as its input (src/web/client/README.md#queued-commands).
 
 import { isUndo, REDO, UNDO, type UndoInput } from '../../protocol/undo.js';
 import { idOfCommand, type QueuedCommand } from './command-queue.js';

@@ -21,6 +21,9 @@ export interface AccessRule<S extends Tables, N extends keyof S, U extends User 
    * A function's condition must not contain null or undefined, since a user without a team would see all rows without
    * one. To test for null, write `{ deletedAt: { isNull: true } }`.
    *
+   * If a rule throws or names an unknown field, the caller gets 500, and `onError` gets the cause. While a projection
+   * is being built, a read whose rule needs that projection gets 503.
+   *
    * To keep rules fast:
    *
    * - Index the fields that a rule compares with the user, such as `team`.
@@ -41,6 +44,14 @@ export interface AccessRule<S extends Tables, N extends keyof S, U extends User 
    * The table of a `topN`, `groupBy` or `join` does not inherit the rules of its sources. If it may show their hidden
    * fields, `serve` requires its own `hide`. That must be a constant `[]`, or have all fields that are known to show
    * hidden ones.
+   *
+   * A `topN` or a `join` may show hidden fields if its source hides any field, and a `groupBy` if its source hides a
+   * field that it groups by or measures. A source's `hide` function counts as hiding any field. A projection of such a
+   * projection needs its own `hide` too, but a rule with `read: false` needs none.
+   *
+   * The `hide` of a `join` must list its fields that have the name of a hidden source field. `serve` compares constant
+   * lists when it starts. If a list is a function, the comparison happens at each user's read, which fails, and
+   * `onError` gets `RuleInvalid`.
    *
    * A `topN` nests the rows of its source. Name such a field as `row.cost`. The fields of `by` cannot be hidden, and
    * `rank` still tells the order of the index. A nested row alone cannot be told from a row of the source, so
@@ -79,6 +90,11 @@ export interface AccessRule<S extends Tables, N extends keyof S, U extends User 
    * Reusing a primary key does not expose the previous row's history, provided that the rule reads permissions from
    * rows. Undoing a deletion counts as reuse, but deleting and inserting in one transaction is an update. A deleted row
    * is also hidden from users who may not see the newest row with its key.
+   *
+   * A rule with `$hasNo` or `$not` hides the past wherever memoir cannot be sure that the rule holds. A deleted related
+   * row still hides the versions from before its deletion. After an erasure in a table that the rule searches under the
+   * negation, the rule can hide the past before that erasure. With `projectionPast: 'recorded'`, building or rebuilding
+   * any projection counts as such an erasure in the tables of all projections.
    */
   readonly past?: PerUser<U, boolean>;
 }

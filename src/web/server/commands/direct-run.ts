@@ -26,7 +26,12 @@ const OPTION_NAMES = ['user', 'id', 'store', 'request'];
 /** The only headers of the caller's `request` that apply to the command. */
 const TRACE_HEADERS = ['traceparent', 'tracestate'];
 
-/** Implements `run` of a handler. */
+/**
+ * Implements `run` of a handler.
+ *
+ * A follower forwards the call with the caller's own login. A key with which processes could vouch for users would let
+ * anybody who has that key act as any user.
+ */
 export function directRun(parts: ServerParts, { router, authenticator, whenReady }: Routing, served: AnyServeOptions) {
   const target = `${served.prefix?.replace(/\/$/, '') ?? ''}/commands`;
 

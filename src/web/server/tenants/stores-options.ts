@@ -18,6 +18,9 @@ export interface StoreRequest extends RequestHead {
  * Options of `serve` for many stores. The `prefix` may have placeholders, as in `/teams/{store}`. A store that cannot
  * be opened answers with 500, or with 503 if its log is unavailable or this release is too old. Only the limits on
  * outcomes count for each store; the others hold across all stores.
+ *
+ * Even if the `prefix` contains `{store}`, a client still needs the option `store`, which keeps the tenants apart in
+ * its `storage`.
  */
 export interface ServeStoresOptions<
   S extends Tables,

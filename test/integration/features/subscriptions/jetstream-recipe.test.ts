@@ -13,7 +13,7 @@ import { TestProcess } from '../../../support/processes/test-processes.js';
 import { blocksIn } from '../../../support/repository/doc-blocks.js';
 import { root } from '../../../support/repository/repository.js';
 
-const PAGE = 'docs/recipes/jetstream.md';
+const PAGE = 'examples/recipes/jetstream.md';
 
 /** Builds each block of the page, and returns the paths of the programs. */
 function buildRecipe(dir: string): Promise<string[]> {

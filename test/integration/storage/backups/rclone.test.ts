@@ -13,7 +13,7 @@ import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { idsIn, openPeople, textIn } from '../../../support/logs/backups.js';
 
 const SCRIPT = /```sh\n(set -e\n[^`]*rclone[^`]*)```/.exec(
-  readFileSync(join(root, 'docs/recipes/rclone.md'), 'utf8'),
+  readFileSync(join(root, 'examples/recipes/rclone.md'), 'utf8'),
 )![1]!;
 /** Asks this process to run the command line, which is faster than loading it again. */
 const NPX = 'npx() { shift 2; echo "$@"; read -r code; return "$code"; }\n';

@@ -38,7 +38,7 @@ async function requestsWithin(ms: number, connection: NatsConnection): Promise<n
 }
 
 describe('a user', () => {
-  /** Those of docs/storage/shared-log.md. */
+  /** The permissions that the doc comment of `jetstreamLog` lists. */
   const documented = {
     publish: [
       'memoir.log.blocks',

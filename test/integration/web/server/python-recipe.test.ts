@@ -15,7 +15,7 @@ import { TestProcess } from '../../../support/processes/test-processes.js';
 import { root } from '../../../support/repository/repository.js';
 import { openPrices, type Price } from '../../../support/stores/priced-releases.js';
 
-const page = readFileSync(join(root, 'docs/recipes/python.md'), 'utf8');
+const page = readFileSync(join(root, 'examples/recipes/python.md'), 'utf8');
 /** `-I -S` leaves only the standard library. */
 const RECIPE = ['-I', '-S', '-c', /^```python\n(.*?)^```/ms.exec(page)![1]!];
 const PRINT_ROWS = `import sqlite3

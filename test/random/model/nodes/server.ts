@@ -25,7 +25,7 @@ const FLUSH_MS = 200;
 const EFFECT_MS = 200;
 /**
  * How long a node tries at least to copy the history before it gives up, in ms. See
- * docs/design/clusters.md#copying-history.
+ * src/fsm/README.md#copying-history.
  */
 const COPY_MS = 10_000;
 

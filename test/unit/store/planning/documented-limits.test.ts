@@ -1,4 +1,4 @@
-// The limits that docs/operate/deploy.md and docs/design/schemas-and-releases.md#limits-of-conversion state, and their
+// The limits that docs/operate/deploy.md and src/codecs/README.md#limits-of-conversion state, and their
 // ways out.
 import { expect, it } from 'vitest';
 

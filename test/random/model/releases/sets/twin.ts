@@ -1,7 +1,7 @@
 // The oracle for a tenant: a lone log that was created at the start, and is opened by every release that runs.
 //
 // Nothing is written to it while its tenant sleeps. So it is opened by these releases only when the tenant wakes up,
-// which lets it make the two exceptions of docs/design/shared-logs-and-tenants.md#the-order-of-releases (`#heldBack`
+// which lets it make the two exceptions of src/tenants/README.md#the-order-of-releases (`#heldBack`
 // and `withoutDropsOf`). All else is as if it were awake.
 import { cpSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
