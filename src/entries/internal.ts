@@ -3,6 +3,7 @@ export { encodeKey } from '../codecs/keys/key-encoding.js';
 export { systemChangesLast, systemTable } from '../codecs/schema/table-roles.js';
 export { dereference, namedShapes } from '../codecs/shapes/named-shapes.js';
 export { equalAsStored, equalPlain } from '../codecs/values/equality.js';
+export { copyPlain } from '../codecs/values/plain-data.js';
 export { DEPTH_MAX } from '../codecs/values/traversal-limits.js';
 export { rebuiltBy } from '../projections/building/projection-versions.js';
 export type { ListedRelease } from '../codecs/schema-history/listed-release.js';

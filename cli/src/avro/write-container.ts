@@ -1,5 +1,5 @@
 import { avro } from 'memoir/avro';
-import { show } from 'memoir/internal';
+import { copyPlain, show } from 'memoir/internal';
 import { beginBlock, ByteWriter, containerHead, SYNC_BYTES, tableNamespace, ValueError } from 'memoir/internal/avro';
 
 import type { Row, TableSchema } from '../data/schema.js';
@@ -36,7 +36,8 @@ export async function writeContainer(
   };
   for (const row of rows) {
     try {
-      write(row, data);
+      // A row that was read with the program's codecs can have keys for undefined fields. The copy lacks them.
+      write(copyPlain(row, 'RowInvalid') as Row, data);
     } catch (error) {
       throw error instanceof ValueError ? refusal(table, row, error) : error;
     }
