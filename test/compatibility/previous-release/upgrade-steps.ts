@@ -26,6 +26,7 @@ export interface Edit {
 
 const AWAIT = 'await `asOf`, `batch`, `batchOf`, `diff`, `history` and `firstWhere`';
 const FOR_AWAIT = 'loop with `for await` over `steps()` and `stream(name).read()`';
+const SERVED = 'Handle that case, and replace `ResultOf` with `ServedResultOf`';
 
 export const EDITS: readonly Edit[] = [
   { step: 'Remove `Async` from the names', from: /\.(history|firstWhere)Async\(/g, to: '.$1(' },
@@ -73,4 +74,6 @@ export const EDITS: readonly Edit[] = [
     from: "'ActivationPending'",
     to: "'ReleaseInactive'",
   },
+  { step: SERVED, path: 'examples/helpdesk/page/card.tsx', from: /\bResultOf\b/g, to: 'ServedResultOf' },
+  { step: SERVED, path: 'examples/helpdesk/page/card.tsx', from: 'customer.email', to: 'customer?.email' },
 ];

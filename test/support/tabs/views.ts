@@ -82,9 +82,7 @@ const countedLists: View = {
   cardsIn: listsWithCards.cardsIn,
   allows: (lists: readonly CountedList[], possible) =>
     listsWithCards.allows(lists as never, possible) &&
-    lists.every(
-      ({ id, cardsByList }) => cardsByList.count === possible.cards.filter(({ listId }) => listId === id).length,
-    ),
+    lists.every(({ cards, cardsByList }) => cardsByList.count === cards.length),
 };
 
 const listsInUse: View = {
@@ -100,14 +98,24 @@ const listsInUse: View = {
     ),
 };
 
+/** True if one version of each card can be chosen so that the cards have this count and this sum of ranks. */
+function canAddUpTo(choices: readonly (readonly (Card | undefined)[])[], count: number, ranks: number): boolean {
+  const [first, ...rest] = choices;
+  if (first === undefined || count < 0 || count > choices.length || ranks < 0) return count === 0 && ranks === 0;
+  const possibleRanks = [...new Set(first.map((card) => card?.rank))];
+  return possibleRanks.some((rank) => canAddUpTo(rest, rank === undefined ? count : count - 1, ranks - (rank ?? 0)));
+}
+
 const totals: View = {
   name: 'totals',
   query: (query) => query('cards', { measures: { count: 'count', ranks: { sum: 'rank' } } }),
   held: () => [],
   cardsIn: () => [],
-  allows(result: unknown, { cards }) {
-    const ranks = cards.length === 0 ? null : cards.reduce((sum, { rank }) => sum + rank, 0);
-    return isDeepStrictEqual(result, { count: cards.length, ranks });
+  // A tab that holds all cards computes the totals itself, with its user's commands. Another tab shows the server's.
+  allows({ count, ranks }: { readonly count: number; readonly ranks: number | null }, { cards, versions }) {
+    if ((ranks === null) !== (count === 0)) return false;
+    const ofServer = cards.map((card) => [card]);
+    return [ofServer, [...versions.values()]].some((choices) => canAddUpTo(choices, count, ranks ?? 0));
   },
 };
 
