@@ -1,6 +1,14 @@
 /**
  * A saga: an order reserves its item and is charged. If the charge is declined or takes too long, the item goes back
- * into stock, and a charge that succeeds after that is refunded. docs/changes/timers.md explains it.
+ * into stock, and a charge that succeeds after that is refunded.
+ *
+ * The saga follows two rules:
+ *
+ * - Each step is idempotent, because an effect's handler can run twice for one event. The handler gets the same `key`
+ *   both times, so pass that key to other systems as the idempotency key, and to `store.run` as `id`. If one handler
+ *   runs several commands, give each its own id, such as `${key}:reserve`.
+ * - A step that can come too late first checks the status in the saga's row, because the answer of a payment service
+ *   can arrive after a timeout has already cancelled the order.
  */
 import * as t from 'io-ts';
 import { effects, openStore, schedule, table, unschedule, type OpenOptions } from 'memoir';

@@ -1,4 +1,7 @@
 // Bundles the entries of package.json into `dist`. See docs/design/architecture.md#the-package.
+//
+// If you add a top-level statement that has a side effect, a user's bundler must keep that statement even in programs
+// that do not need it. `npm run check:bundles` detects this, by checking that small programs stay small.
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 

@@ -2,6 +2,11 @@
 // See docs/design/architecture.md#the-package.
 // For each entry, this writes a module of the types that its exports refer to, and that it does not export itself.
 // The compiler only finds modules that the program has loaded, so the declarations of the entry import that module.
+//
+// When a user's project generates `.d.ts` files, TypeScript must be able to import every type that it infers from
+// memoir's functions, including types that are not public. So memoir's build exports those types as
+// `memoir/internal/types/<entry>`. Exporting all of memoir's declaration files instead would make editors suggest every
+// internal function.
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';

@@ -28,6 +28,9 @@ export interface CoreOptions<S extends Tables> extends Partial<Limits> {
    *
    * The budget does not change what a log retains, what a reader holds, or how long ids are remembered. It does not
    * apply if you set `keep`, or to a bare machine with event streams outside `streamsAsState`.
+   *
+   * In a browser, memoir cannot measure the heap, so it does not remove old batches from memory when the heap fills up.
+   * Limit those batches yourself, with the option `keep`.
    */
   readonly keep?: Keep;
   /**

@@ -75,6 +75,10 @@ export interface PresentReads<S extends Tables, E extends Events = NoEvents, Tim
    * Returns an Observable of committed batches: by default only new ones; with `from`, first the batches in the log
    * from that offset on, then new ones, without gaps or duplicates.
    *
+   * `store.changes().subscribe(…)` calls your function synchronously, so a slow function delays the code that writes.
+   * If the function throws, it is unsubscribed, and the store's `onError` gets the error. For work that is slow or can
+   * fail, use a subscription with `handleMessages`.
+   *
    * @example
    * ```ts
    * import * as t from 'io-ts';
@@ -130,6 +134,12 @@ export interface PresentReads<S extends Tables, E extends Events = NoEvents, Tim
    * one. A query function reruns only when data that it read has changed; a query built with `memoir/query` is updated
    * incrementally from the changed rows. Instances of your own classes in a result are compared by identity, and are
    * not copied.
+   *
+   * If you wrap a query of `memoir/query` in a function, memoir reruns the whole query after each change. Write
+   * `store.live(query)`, not `store.live((db) => query(db))`.
+   *
+   * A live query without a suitable index slows down writes, because updating its result can scan the table. If the
+   * query has a `limit`, index its `orderBy` fields. If it has a join, index the joined fields of both tables.
    *
    * A function runs separately for each subscription. A subscriber may modify a result, but not the rows in it. Equal
    * queries share one result, so copy a `Uint8Array` in a result before you modify it. Each emission copies the list of

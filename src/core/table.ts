@@ -21,6 +21,10 @@ import type { TypeOf } from '../codecs/values/codec.js';
  * A Standard Schema runs on each write, also in an undo, and on the whole row in an update. It does not run on stored
  * rows. It does not transform the results of `migrate`: a store keeps them, and warns of those that fail it.
  *
+ * A stricter schema does not reject stored rows. If you add a check such as `min(1)` to a field, old rows that fail the
+ * check stay readable. Updating one of those rows fails, unless the update corrects the field. To correct all rows,
+ * write a migration.
+ *
  * Its transforms may remove fields that its input declares, but may not rename the keys of a map. To transform a whole
  * row, or in ArkType a field of the primary key, state the type of the result. A recursive schema must refer to itself,
  * not create a new schema for each level. In Valibot, a default function must return a value of the wrapped type, not
@@ -34,9 +38,14 @@ import type { TypeOf } from '../codecs/values/codec.js';
  * library's list of all issues. If the schema would silently drop a key, such as a misspelled one, memoir throws
  * `UnknownField`.
  *
- * A write also throws `RowInvalid` unless the schema accepts its own output unchanged, and so does an update in which
- * the schema would change a value that the update leaves alone. An update can still give an absent field its default,
- * and `put` transforms the whole row. These checks validate each row twice, unless its Zod schema has only types and
+ * When you update a row, memoir passes the stored row through the schema again, so a table's schema must accept its own
+ * output unchanged. Defaults and trimming are fine. But a transform from the text `'5'` to the number `5` would reject
+ * the stored number, so TypeScript refuses that schema in `table`. Convert the text in the input schema of a command
+ * instead.
+ *
+ * A write throws `RowInvalid` unless the schema accepts its own output unchanged, and so does an update in which the
+ * schema would change a value that the update leaves alone. An update can still give an absent field its default, and
+ * `put` transforms the whole row. These checks validate each row twice, unless its Zod schema has only types and
  * limits. They do not cover folds, erasures or migration steps.
  *
  * A transform must not modify its argument, or change the keys of a record. To keep the result of a transform typed,

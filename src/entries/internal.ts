@@ -1,4 +1,7 @@
 // Internal code for the command line. It can change in any release.
+//
+// If you compile with `declaration: true`, the inferred types in your `.d.ts` files may refer to `memoir/internal`,
+// which can change in any version. Before you publish those files, give your exports explicit types.
 export { encodeKey } from '../codecs/keys/key-encoding.js';
 export { systemChangesLast, systemTable } from '../codecs/schema/table-roles.js';
 export { dereference, namedShapes } from '../codecs/shapes/named-shapes.js';

@@ -20,6 +20,9 @@ import type { Fsm } from './types.js';
  * A machine halts at an entry that it cannot apply, because skipping it would cause divergence: see `apply`. It
  * also halts if its definitions differ from those that `setupEntries()` has recorded.
  *
+ * If your tables have rows that expire, a machine deletes the expired rows only when it applies an entry. In an idle
+ * cluster, expired rows therefore stay. To delete them on time, periodically propose a command that does nothing.
+ *
  * To serve a machine over HTTP, add `sessionTables()` to its tables, and give `serve` a `propose` function that appends
  * bytes to your log and returns the whole result of `apply`. `simulateCluster` of `memoir/testing` tests machines under
  * lost messages, partitions and crashes.

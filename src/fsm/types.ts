@@ -59,7 +59,12 @@ export interface FsmSnapshot {
 
 /** Options of `Fsm.encode`. */
 export interface EncodeOptions {
-  /** The time that the handler sees, in ms since 1970. Default: the current time. */
+  /**
+   * The time that the handler sees, in ms since 1970. Default: the current time.
+   *
+   * If a machine's clock is ahead, so that an entry is dated a day in the future, rows do not expire and timers do not
+   * fire until that day has passed.
+   */
   readonly at?: number;
   /**
    * Makes the command run once, however often it is proposed. Within `retention.idMs`, a further entry with this id
@@ -99,7 +104,21 @@ export interface SetupOptions {
    * skipped unless it directly follows `appliedIndex`. Every machine halts at it, even with equal definitions, unless
    * it has just restored a snapshot of that index, and has the same state as this one. Default: false.
    *
-   * Afterwards, a new machine must start from a snapshot that was taken after that entry.
+   * To deploy new definitions through a snapshot:
+   *
+   * 1. Stop proposing commands, and take a snapshot of a machine that has applied all entries.
+   * 2. Restore the snapshot on a machine with the new definitions. If the rows do not fit, `restore` fails, and the
+   *    cluster is unchanged.
+   * 3. On the machine with the new definitions, call `setupEntries({ redefine: true })`, and propose the entries that
+   *    it returns. If another entry was committed since the snapshot, `apply` returns the status `skipped` for the
+   *    first of them, and you must begin again at step 1.
+   * 4. Each machine with the old definitions stops applying entries when it reaches the `redefine` entry. Take a
+   *    snapshot of that halted machine, restart the machine with the new definitions, and restore the snapshot. If the
+   *    machine halts again, restore a snapshot of the machine from step 2.
+   *
+   * Pass this option only during such a deploy, never in the `setupEntries()` call that each new leader makes.
+   *
+   * After the deploy, a new machine must start from a snapshot that was taken after the `redefine` entry.
    */
   readonly redefine?: boolean;
 }
@@ -187,6 +206,9 @@ export interface Fsm<S extends Tables, C extends Commands<S, E>, E extends Event
    * `memoir/folds`. A new version of a schema library counts as a change if it changes a built-in pattern, such as that
    * of `z.email()`. A machine calls a default of Zod to see whether it is constant.
    *
+   * If a schema computes a value at startup, as in `.max(new Date())` or `.default(Date.now)`, each machine has a
+   * different schema, and stops applying entries. Set times in the command's handler instead, from `tx.at`.
+   *
    * The digests do not cover handlers, upcasts, refinements, transforms, the checks of io-ts, `.catch()` of Zod,
    * computed defaults, folds with their `where` and `select`, migration steps, the callbacks of indexes, or the checks
    * of a command's input, which run only in `encode`. So a changed fold needs a new `version`. For libraries other than
@@ -258,9 +280,16 @@ export interface Fsm<S extends Tables, C extends Commands<S, E>, E extends Event
    */
   restore(source: Uint8Array | AsyncIterable<Uint8Array>): Promise<void>;
   /**
-   * Starts a new cluster from a snapshot of another one. Call it on every machine, with the same backup and lineage.
+   * Starts a new cluster from a snapshot of another one. Follow these steps:
+   *
+   * 1. Stop the cluster, and delete its replicated log and all its snapshots, except the snapshot that you want to
+   *    restore.
+   * 2. On every machine, call `restoreBackup` with the same snapshot and the same new lineage.
+   * 3. Before any command, the leader proposes each entry of `setupEntries()` to the new replicated log. A machine that
+   *    has not loaded the backup halts at those entries, so it cannot continue with a different state.
+   *
    * Readers and clients start again, because their positions have the old lineage. `appliedIndex` becomes 0, so the new
-   * log can begin at any index and term. Propose `setupEntries()` first: they halt a machine that lacks the backup.
+   * log can begin at any index and term.
    *
    * The new cluster can have other definitions, which its first `setupEntries()` record. An index that your program has
    * kept means nothing in the new log. The state records its earlier lineages, so `createFsm` can keep its option

@@ -46,6 +46,10 @@ export type TablesWith<S extends Tables, P extends readonly Projection[]> = P ex
  * A primary key lookup is cheap at any age, because the log is indexed. A scan or a count of an old state first loads
  * that table as it was. The store caches such tables, so a second read near the same moment is faster.
  *
+ * The function that you pass to `transact` is synchronous, so it cannot await a read of the past. Read the past before
+ * the transaction, or use `transactAsync`. Event streams are the exception: a transaction can read them with
+ * `tx.stream`, however old their events are.
+ *
  * @example
  * ```ts
  * import { createStore, readAt, table } from 'memoir';

@@ -35,6 +35,16 @@ export interface ReleaseRecords {
  * owner has died is due to wake up at once.
  *
  * Callers pass checked names, have at most one claim for a name, and do not claim and release it at the same time.
+ *
+ * If a process crashes while a tenant's store is open, the catalog of tenants does not know about the timers that the
+ * store has scheduled since it opened. So memoir marks each store as "due now" in the catalog before opening it, and
+ * records the real time of its next work only after closing it. After a crash, the mark remains, so memoir reopens the
+ * store and finds its timers. Updating the catalog with each commit would instead add a second write to every
+ * transaction.
+ *
+ * A tenant's timer can fire late in one rare case. A process pauses for so long that the others consider it dead. It
+ * then resumes, commits a timer, and dies within a second, before the catalog of tenants has learned of that timer. The
+ * timer then fires only when the tenant's store is next opened.
  */
 export interface Catalog {
   /** How often `poll` must be called, in ms. */

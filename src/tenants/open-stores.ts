@@ -52,6 +52,10 @@ export function openStores<
  * name as `store`, and calls `use` for the receiver. A delivery can be repeated, so insert its `key` into a table in
  * the same transaction, and skip keys that the table already has.
  *
+ * To feed one search index from all tenants' stores, use an effect, whose handler gets the name of the store with each
+ * event. Filter every search by the user's tenant. An effect sees only the events that you emit, and not other changes
+ * of rows. So correct the index yourself after an undo, a restore, an erasure or the deletion of a tenant.
+ *
  * If a release adds `expires` to an existing table, every store wakes up once. `close` and `delete` wait for the
  * callers of a store, so they hang if you await them inside `use`, `forEach` or an effect of that store.
  *

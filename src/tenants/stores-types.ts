@@ -141,6 +141,9 @@ export interface Stores<Store> extends AsyncDisposable {
    * callers in all processes have finished. Returns false if there is no such store. The catalog keeps the name, and
    * only `import` can use it again, so that the store's clients cannot reach a new one.
    *
+   * A deleted store comes back if PostgreSQL loses the deletion, because you restore an older backup, or it fails over
+   * to a replica that lags. Delete the store again.
+   *
    * @throws (rejects) `LogLocked` if it is still in use after 30 seconds; it is then removed as soon as that ends
    */
   delete(name: string): Promise<boolean>;

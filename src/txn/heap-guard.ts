@@ -1,5 +1,11 @@
 // Refuses a transaction before it fills the heap. Estimates only decide when the heap is measured, so a transaction
 // that fits is never refused. See docs/design/tables-and-memory.md#the-memory-budget.
+//
+// A single large transaction can fill the heap, so memoir measures the heap while such a transaction grows. If there is
+// no room left for the commit, the transaction fails with the reason `TransactionTooLarge`, even if its function
+// catches the error. This check does not apply to deletions, or to the writes of projections. It also skips the
+// commands of a `createFsm` state machine, which must not fail on one machine and succeed on another that has more free
+// memory.
 
 import { MemoirError } from '../platform/errors.js';
 import { heapSetting } from '../platform/runtime/heap-limits.js';

@@ -51,7 +51,14 @@ export function restoreCommand(terminal: Terminal): Command {
       'after',
       `
 With --at or --store, a download from S3 needs room in the system's temporary folder. So does one
-for "verify", "repair --from" or "cluster restore".`,
+for "verify", "repair --from" or "cluster restore".
+
+With --later-releases, "keep" applies the renames and drops of later releases to the restored rows,
+and "forget" leaves them out.
+
+If you restore an earlier moment from S3 with --at, the backup has batches that the restored log
+lacks, and so refuses uploads from that log. Before you start your program, run "memoir backup
+--new-generation" once, which uploads a full copy of the restored log.`,
     )
     .addHelpText(
       'after',

@@ -37,6 +37,18 @@ export function clusterCommand(terminal: Terminal): Command {
     .addOption(jsonOption())
     .addHelpText(
       'after',
+      `
+Actions:
+  status                 shows each member's state, lag and release, and the progress of a deploy
+  transfer [ID]          changes the leader; without an id, run it on the leader
+  remove ID              removes a member, if a reachable majority remains
+  restore BACKUP         on the leader: replaces the state with a backup folder or snapshot file
+  resume EFFECT          resumes an effect that waits after a restore
+  delete-history OFFSET  deletes the batches up to that offset on every member
+  recover                turns a stopped node into a new cluster; <dir> is its Raft folder`,
+    )
+    .addHelpText(
+      'after',
       examples({
         "See each member's lag and clock, and how far a deploy is": 'memoir cluster ./data/state status',
         'Make b the leader': 'memoir cluster ./data/state transfer b',

@@ -19,6 +19,12 @@ export function consumersCommand(terminal: Terminal): Command {
     .addOption(jsonOption())
     .addHelpText(
       'after',
+      `
+If your program has a store for each tenant, in folders, stop the program before you write from the
+command line.`,
+    )
+    .addHelpText(
+      'after',
       examples({
         'See which are behind': 'memoir consumers ./data',
         'Preview skipping the batches up to 42': 'memoir consumers ./data seek billing --after 42 --dry-run',

@@ -34,7 +34,12 @@ export function importCommand(terminal: Terminal): Command {
     .addHelpText(
       'after',
       `
-Names of months must be English. Two tables whose rows refer to each other cannot be imported.
+If a CSV file has lines above its header, such as a report's title, the import skips those lines and
+lists them in its output. Check that none of them was a row of data. Names of months must be
+English.
+
+Import a table before the tables that refer to it. Two tables whose rows refer to each other cannot
+be imported.
 
 A line is refused if it has more or fewer cells than the header, has text after a closing quote,
 repeats the header, or orders day and month differently from an earlier date of its field. A line
@@ -42,7 +47,14 @@ can have 65,536 cells, and JSON that is nested 256 levels deep. Its length is li
 rowBytesMax, or to 32 Mi characters if that is more.
 
 After a restore, upgrade or failover of PostgreSQL, the command refuses to write until the program
-has opened the log.`,
+has opened the log.
+
+Before the command sends any rows to your running program, it loads its own copy of the store, and
+checks the file against that copy. The machine therefore needs enough memory for two copies of the
+store.
+
+If your program has a store for each tenant, in folders, stop the program before you write from the
+command line.`,
     )
     .addHelpText(
       'after',

@@ -14,7 +14,11 @@ export function lockCommand(terminal: Terminal): Command {
       'after',
       `
 In S3, --take-over lets a manual claim lapse after 30 seconds without a renewal, and changes no
-other claim.`,
+other claim.
+
+In PostgreSQL, --take-over frees the log once the writing process has sent no heartbeat for 3
+seconds. A writer sends three heartbeats in each takeoverMs. So if you have raised that option above
+9 seconds, --take-over can take the log from a healthy writer.`,
     )
     .addHelpText(
       'after',

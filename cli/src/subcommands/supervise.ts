@@ -27,7 +27,10 @@ but had data, it serves a restored backup, but never a new store.
 
 If the server uses claimedLog, as the starter does with BACKUP_URL, each release passes its claim on
 the backup to the next, which lengthens the pause of a deploy. /health answers 503 while a server
-hangs, and while no release can start.`,
+hangs, and while no release can start.
+
+If one of your routes streams its response, send heartbeats, because the supervisor closes a
+response after two minutes without data.`,
     )
     .addHelpText(
       'after',

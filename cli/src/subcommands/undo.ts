@@ -29,6 +29,14 @@ export function undoCommand(terminal: Terminal): Command {
     .addOption(jsonOption())
     .addHelpText(
       'after',
+      `
+In a cluster, <data> is the folder of the leader's fileLog, not its Raft folder.
+
+If your program has a store for each tenant, in folders, stop the program before you write from the
+command line.`,
+    )
+    .addHelpText(
+      'after',
       examples({
         'See what a batch has changed': 'memoir diff ./data 41 42',
         'Undo it': 'memoir undo ./data 42 --definitions ./dist/store.js',

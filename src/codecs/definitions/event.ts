@@ -36,6 +36,9 @@ export interface EventOptions<D> {
    * Migration steps, by the version that each produces: `{ 2: (data) => … }`. The type's version is that of its last
    * step, or 1 without steps. A step also gets the time and `meta` of the event's batch, in a second
    * parameter that must not have a default value. Steps must be pure functions.
+   *
+   * A migration step does not change events that you have already sent to a message broker. The broker's consumers must
+   * accept both the old and the new fields.
    */
   readonly migrate?: { readonly [version: number]: (data: never, batch: EventOrigin) => unknown };
   /**
@@ -76,6 +79,14 @@ const compiled = new WeakMap<object, EventDefinition>();
 /**
  * Defines an event type with options for reading older logs, or with personal fields. If it needs neither, pass its
  * codec alone to `events` instead. In definitions that a page shares, import it from `memoir/core`, as `table`.
+ *
+ * A migration step cannot change the type of an event. To split the type `Moved` into `Received` and `Picked`, keep
+ * `Moved` for the stored events, and emit the two new types from then on.
+ *
+ * If you roll back after the split, the older release finds `Received` and `Picked` events, which it does not define.
+ * It skips those events, and `decideOn` fails on any event stream that contains one. So deploy twice. The first release
+ * handles all three types wherever it reads events, but still emits `Moved`. The second release emits the new types,
+ * and can safely be rolled back to the first.
  *
  * @param codec an io-ts codec or a Standard Schema of an object, as for the rows of a table
  * @param options former names, defaults for older data, migration steps and personal fields; see {@link EventOptions}

@@ -241,6 +241,9 @@ export interface TableOptions<R, P, I> {
    * The number of the table's last `migrate` step. A client sees no steps, so it needs this to tell whether it is older
    * than the server: with another version, it gets no rows of the table, and asks for a reload. Default: 1.
    *
+   * The original rows have version 1, so set the option to 2 with the first migration, in the module that the client
+   * and the server share. If you migrate a served table, but give it no `version`, `serve` refuses to start.
+   *
    * A store refuses a `version` that differs from the number of the table's last step. A client with a new version
    * discards the rows that the old page has stored.
    */
@@ -263,8 +266,19 @@ export interface TableOptions<R, P, I> {
    * `onError` gets `ExpiredRowStuck`, and transactions that read the row fail. Change or delete its children.
    *
    * Expiry ignores a clock jump above `clockJumpMax`, so that a wrong date does not delete all sessions. A projection
-   * that throws on an expired row's deletion fails every transaction until you fix it. If many rows expire together,
-   * transactions wait until all of them are deleted.
+   * that throws on an expired row's deletion fails every transaction until you fix it.
+   *
+   * If more than 1,024 rows expire at the same time, the store deletes them in the background. A transaction waits for
+   * that deletion only in these cases:
+   *
+   * - The transaction uses the table with the expired rows, or a table that is linked to it by references (foreign
+   *   keys).
+   * - A projection reads a table that the deletion changes.
+   * - The transaction has the option `expect`, with the log's newest offset or with a query that reads an affected
+   *   table.
+   * - The transaction brings the store or a table to 80 % of a quota that you have set in `limits`.
+   * - You started the transaction with `transactAsync`.
+   * - The affected tables are so large that deleting the expired rows might not fit into one batch of the log.
    */
   readonly expires?: NoInfer<TimeField<R>>;
 }

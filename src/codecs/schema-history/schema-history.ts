@@ -4,6 +4,11 @@
 // - Stored data refer to tables, event types and fields by id. An id is the name, unless the writer says otherwise.
 // - Among its siblings, an id belongs to one identity, for ever. One that the history lacks is an identity of its own.
 // - A history only grows: of two histories of one log, that with more releases is the newer one.
+//
+// The schema history, which is the log's record of releases and renames, is stored in the header of every log file and
+// snapshot. So every copy of the data includes it. If the schema history were an ordinary batch, it would be deleted
+// together with other old batches. If it were a separate file, every backup, restore and erasure would have to keep
+// that file consistent with the log.
 
 import type { Shape } from '../shapes/shape.js';
 

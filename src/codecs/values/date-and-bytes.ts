@@ -54,6 +54,9 @@ export const date: t.Type<Date, string> & { readonly _tag: 'DateType' } = new Sc
  * The codec of bytes: a Uint8Array, encoded as base64url without padding. It decodes a Uint8Array, which it copies, or
  * base64url.
  *
+ * Each read copies a row's byte arrays. Modifying the bytes does not change the stored row. Two reads of a row with
+ * bytes return different objects, so compare these rows by primary key instead of `===`.
+ *
  * @example
  * ```ts
  * import { bytes } from 'memoir';

@@ -156,6 +156,9 @@ export interface TableWriter<R, K, I, W = unknown> extends TableReader<R, K, I> 
    * returns the new row. To remove an optional field, pass a function: a patch with `undefined` for a field that
    * has a value throws `RowInvalid`.
    *
+   * The callback of `update` gets a deep copy of the row. If you have read a row earlier, and search the copy's array
+   * for one of that row's objects, `indexOf` and `===` find no match. Compare the objects' ids instead.
+   *
    * @throws `RowNotFound`; `KeyChanged` if the update changes the primary key; and the errors of `insert`
    */
   update(key: K, change: PatchOf<R, W> | ((row: R) => Written<R, W>)): R;

@@ -62,6 +62,10 @@ export interface AsyncTransactMethod<S extends Tables, E extends Events> {
    * has changed when it commits, the body is run again. Reads include missing keys, empty ranges, unique keys, the
    * positions of event streams, and the tables of projections.
    *
+   * A query without a suitable index reads the whole table. `transactAsync` and the option `expect` detect a conflict
+   * when another transaction changes anything that your query has read. Without an index, every concurrent write to the
+   * table is therefore a conflict. Add an index.
+   *
    * Because the body can run several times, its side effects should be safe to repeat. If the runtime has
    * `AsyncLocalStorage`, a read of the newest state through the store, instead of `tx`, throws `UntrackedRead`. A write
    * through the store is a separate transaction, with the warning `CallOutsideTransaction` in development.

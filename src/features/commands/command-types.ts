@@ -72,10 +72,21 @@ export interface SchemaCommand<S extends Tables, C extends StandardSchema, A, E 
 
 /** The version of a command's input, how to read older versions, and whether its handler is deterministic. */
 export interface CommandOptions<I, C = Codec> {
-  /** The current version of the input; 1 by default. */
+  /**
+   * The current version of the input; 1 by default.
+   *
+   * Raise the version when you add a field to the input. Otherwise, during a deploy, a server with the old release
+   * rejects a new client's command with `UnknownField`. With a higher version, the client retries the command instead
+   * of failing.
+   */
   readonly version?: number;
   /**
    * For each version before the current one, how to convert its inputs to the next version.
+   *
+   * A browser tab can stay open during a deploy, and then send a command with the old input. To accept that input,
+   * raise the command's `version`, and add the old schema with a function that converts it, as in
+   * `version: 2, upcasts: { 1: { codec: Euros, to: toCents } }`. Keep the entry as long as an offline client may have
+   * queued a command with the old input.
    *
    * Upcasts form a chain, and the handler sees only the newest version. Aliases do not apply to inputs. Results and the
    * data of rejections are not converted.

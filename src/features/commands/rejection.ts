@@ -5,8 +5,10 @@ import type { Refusal } from '../sessions/outcomes.js';
 
 /**
  * Throw this error in a command handler to reject the command and roll back its writes. The answer of a state machine
- * has the code, message and data; a client of `serve` receives the code and data, but not the message. Both get the
- * `userMessage`.
+ * has the code, message and data; a client of `serve` receives the code and data, but not the message. The server
+ * withholds the message because it may mention rows that the user must not see. To send a text for the user, pass a
+ * fourth argument, such as `{ userMessage: 'This ticket is already closed.' }`. Clients and the answers of a state
+ * machine both get the `userMessage`.
  *
  * If a handler throws a `MemoirError`, such as `RowNotFound`, a client gets its `code`. For any other error, it gets
  * `CommandFailed`, and `onError` gets the error. A `UniqueViolation` also has `data`, such as

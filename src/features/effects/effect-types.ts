@@ -8,7 +8,12 @@ export interface EffectContext {
    * that the service can ignore duplicates.
    */
   readonly key: string;
-  /** Aborted when the store closes, or when another process takes over the effect. */
+  /**
+   * Aborted when the store closes, or when another process takes over the effect.
+   *
+   * A handler can still be running when another process takes over the store, and handles the same event again. To stop
+   * the old handler, pass the abort `signal` from its second argument to each request that it makes.
+   */
   readonly signal: AbortSignal;
   /** 1 for the first attempt since the store was opened, then 2, 3 … */
   readonly attempt: number;
@@ -42,7 +47,12 @@ export interface EffectRetry {
 
 /** Options of `effects`. */
 export interface EffectOptions<E extends Events> {
-  /** The name of the effect, unique in the store. Do not change it: pending deliveries and their keys contain it. */
+  /**
+   * The name of the effect, unique in the store. Do not change it: pending deliveries and their keys contain it.
+   *
+   * If you rename an effect while it has deliveries, `openStore` fails with the reason `WorkStranded`. Keep the effect
+   * with the old name until those deliveries are done.
+   */
   readonly name: string;
   /** The event types to handle, as in the `events` of the store. */
   readonly events: E;
@@ -54,11 +64,20 @@ export interface EffectOptions<E extends Events> {
    * as `handler.run` and `stores.use`. In a browser, it waits only for the transactions that start before the handler's
    * first `await`. If a transaction fails in an async function that nobody awaits, such as a callback of `forEach`, the
    * delivery stays due, but by default Node ends the process for the unhandled rejection.
+   *
+   * A handler has no time limit. If a handler hangs, the later events of the same event stream wait, and `onError` gets
+   * only a warning. Set a timeout on each request that the handler makes.
    */
   readonly on: NoInfer<{
     readonly [N in keyof E & string]?: (event: DomainEvent<Pick<E, N>>, context: EffectContext) => unknown;
   }>;
-  /** How a failed delivery is repeated. Default: set per field. */
+  /**
+   * How a failed delivery is repeated. Default: set per field.
+   *
+   * Each restart of your program resets the count of retries. If you deploy often, an event that always fails may never
+   * reach its last retry, so memoir never gives up on it. To give up immediately on permanent errors, say which errors
+   * to retry: `retry: { when: (error) => !(error instanceof InvalidAddress) }`.
+   */
   readonly retry?: EffectRetry;
   /** How many handlers may run at the same time. One crash repeats at most this many deliveries. Default: 10. */
   readonly concurrency?: number;

@@ -34,8 +34,12 @@ const RETRY_OPTIONS = ['times', 'firstMs', 'maxMs', 'when'];
  * repeat a delivery, so pass the `key` to the receiver as an idempotency key.
  *
  * A new effect gets only events emitted since its release was deployed. An older release leaves those deliveries
- * pending. If you rename or remove an effect, its deliveries stay due until you `skip` them or define that name again.
- * If you remove one handler, its due deliveries are parked.
+ * pending. If you remove an effect from your program, and add it again in a later deploy, the effect never gets the
+ * events that were emitted in between.
+ *
+ * If a new release renames or removes an effect or a handler that has waiting deliveries, `openStore` refuses that
+ * release; see the store's option `drop`. Where the store opens anyway, as after a rollback, the deliveries of a
+ * missing effect stay due until you `skip` them or define that name again, and those of a missing handler are parked.
  *
  * memoir only awaits a handler's result. If that is a function, an Observable, a generator or a `Left`, the attempt
  * fails with `ResultRefused`. Wrap such a handler in `effectTask` from `memoir/fp`, which runs its result.
@@ -46,9 +50,10 @@ const RETRY_OPTIONS = ['times', 'firstMs', 'maxMs', 'when'];
  * A delivery that crashes the process is parked. After an unclean stop, a takeover from a dead process, or a change of
  * a cluster's leader, a delivery that may have been running raises a count in the log before its next attempt. The
  * count is cleared when the delivery succeeds, a minute after it first fails, or when the store closes. Attempts that
- * raise it to three begin one at a time in the process, each after the one before has ended or run for five seconds.
- * A start that finds a count of three parks the delivery, even if the crashes had another cause, such as exiting
- * without `close`. `store.effects.retry` reverts that.
+ * raise it to three begin one at a time in the process, each after the one before has ended or run for five seconds. A
+ * start that finds a count of three parks the delivery, even if the crashes had another cause, such as exiting without
+ * `close`. `store.effects.retry` reverts that. memoir counts an exit as a crash only if the store was not closed. So do
+ * not call `store.close()` after an uncaught exception, or the same event can crash your program after every restart.
  *
  * On a shared log, one process at a time runs an effect. If it closes, or is unresponsive for `takeoverMs`, another
  * takes over. Replicas and read-only stores run no effects, but a replica still needs the option `effects`. In a

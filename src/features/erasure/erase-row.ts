@@ -35,7 +35,14 @@ const NOT_REACHED = [
   'free space of the disk, which keeps removed data until it is written again',
 ];
 
-/** Implements `erase`. @param mirrors those of the original, if the store is a copy that will replace it */
+/**
+ * Implements `erase`.
+ *
+ * memoir cannot repeat an erasure after a restore: it keeps no list of erased rows, because a primary key such as an
+ * email address is personal data too.
+ *
+ * @param mirrors those of the original, if the store is a copy that will replace it
+ */
 export async function eraseRow(
   parts: ErasureParts,
   erasureLog: ErasureLog,

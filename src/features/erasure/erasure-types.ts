@@ -25,6 +25,10 @@ export interface EraseOptions<S extends Tables, N extends keyof S & string> {
    * also hold a compound key, in its order. For `all:streams`, `by` names prefixes. `by: []` adds no link. For a field,
    * `by` alone decides, and is required if its table or event has no link, or several links, to the row's table.
    *
+   * For example, `{ place: 'event:Ordered.sendTo', by: 'user' }` erases `sendTo` in the `Ordered` events whose `user`
+   * is the person. `ErasureRefused` suggests a `by`, but check it: an order can name the person as its clerk, while the
+   * address belongs to the customer.
+   *
    * | place               | what the person's own data lose                                                          |
    * | ------------------- | ---------------------------------------------------------------------------------------- |
    * | `table.field`       | the field: it is removed, or gets null, `'erased'` or an empty value, or else `value`    |

@@ -95,9 +95,25 @@ export function decider<S, C, F extends AnyFact>(definition: Decider<S, C, F>): 
 
 /**
  * Runs a command on an event stream, within a transaction: computes the stream's state from its events, lets the
- * decider decide, and emits the resulting events into the stream. Events that were truncated do not count.
- * If it throws, it has emitted nothing, so the body can catch the error and continue. For a long stream that is used
- * repeatedly, the store keeps the state if it is small and plain data, so the next call reads only the newer events.
+ * decider decide, and emits the resulting events into the stream. Events that were truncated do not count. If it
+ * throws, it has emitted nothing, so the body can catch the error and continue.
+ *
+ * The store caches the stream's state, so that the next call reads only the newer events, if all of these conditions
+ * hold:
+ *
+ * - The stream has at least 64 events.
+ * - The state takes at most 4 bytes for each event of the stream, and at most 16 MiB, or less in a small heap. For
+ *   example, an object with ten numbers is cached from about 80 events on. A state that has an item for each event is
+ *   never cached.
+ * - The state consists of primitives, plain objects, arrays, Maps, Sets, Dates and bytes. Instances of other classes
+ *   are not cached, nor are Maps and Sets that Immer has frozen.
+ *
+ * The cache recognizes a decider by the identity of its functions `evolve` and `initialState`, and of its other fields
+ * except `decide`. If you create these for each call, the cache never finds a state. So call `decider` once, at the top
+ * of a module.
+ *
+ * `decideOn` computes the state from all events of the stream, so it fails with the reason `EventsRetired` if one of
+ * those events has a type that the store lists in `retired`.
  *
  * On a shared log, a transaction that needs events which are not in memory runs again once they are loaded. A dry run
  * with `with`, and `transact` of a fork, cannot wait for that, and throw `OffsetCompacted`. On a fork, use

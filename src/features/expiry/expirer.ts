@@ -40,6 +40,10 @@ const LEAVE_ANY: MayLeave = () => true;
  *
  * For `expect` and `transactAsync`, a backlog of expired rows is deleted before the transaction's function runs, so
  * that the outcome does not depend on whether the timer was quicker.
+ *
+ * memoir deletes expired rows instead of hiding them from readers. With hidden rows, every read and every unique index
+ * would have to check the time, and subscribers would never learn that a row has expired. The price of deleting is that
+ * reads outside a transaction show an expired row until its deletion has committed.
  */
 export class Expirer {
   readonly #parts: ExpirerParts;

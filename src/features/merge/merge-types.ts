@@ -121,7 +121,12 @@ export interface MergeOptions<S extends Tables, E extends Events = NoEvents> ext
   TransactOptions<S>,
   'meta' | 'id'
 > {
-  /** Decides conflicts: `ours` is the parent's row, and `theirs` is the fork's. */
+  /**
+   * Decides conflicts: `ours` is the parent's row, and `theirs` is the fork's.
+   *
+   * If the parent and the fork have both changed the same field of a row, that is a conflict even if the new values are
+   * equal. For a balance, return a row with `ours + theirs - base` in that field, so that both changes count.
+   */
   readonly resolve?: ResolveConflict<S, E>;
   /**
    * Emits the fork's events in the parent, except those of timers, and those of a replay that the parent has emitted

@@ -49,7 +49,8 @@ type Iteration<IsAsync extends boolean, A> = IsAsync extends true ? AsyncIterabl
 /**
  * The reads of the past. A store in memory answers immediately. A store that may have to read a log returns a promise
  * or an async iterable, also if it has the batches in memory: that is a store of `openStore`, a tenant, a node, a fork
- * and a background projection. So `await` and `for await` work on both kinds.
+ * and a background projection. So `await` and `for await` work on both kinds. If the result were a promise only when
+ * the batches have left memory, code that forgets to await would pass its tests on a short log, and fail later.
  *
  * An asynchronous read works in time slices, and rejects with the errors that are listed as thrown; `steps` may
  * also throw them when you call it. If you pass a `signal`, a store in memory reads asynchronously too, so that a long

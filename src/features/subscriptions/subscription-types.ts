@@ -23,9 +23,13 @@ interface SubscriptionFields<Time = Date> {
    * That makes `concatMap` drop them, and `retry` waits until the name is free again. `handleMessages` does both.
    * A new name needs `from` or `initial`. A shared log can have 1,000 names of 200 characters.
    *
+   * If several processes write to a shared log, subscribe with the same `name` in each. One process receives the
+   * messages, and another takes over when the first closes its store or stops responding.
+   *
    * After another process takes over a subscription, the former owner may still finish a message, and overwrite newer
    * rows in the target. memoir detects this from the late `ack`. It then sends all current rows to the new owner again,
-   * or only warns if the subscription does not use the `initial` option.
+   * or only warns if the subscription does not use the `initial` option. To keep a former owner from finishing a
+   * message late, exit its process as soon as `store.close()` resolves.
    *
    * In a read-only store, the subscription fails until the writer has recorded its environment, which in an empty log
    * comes with the first batch. `retry` then continues.
@@ -62,6 +66,11 @@ interface SubscriptionFields<Time = Date> {
    *
    * A changed definition or a rebuilt projection reloads the affected tables. A restore, or the deletion of unread
    * batches, reloads all tables. The target must defer foreign key checks to the end of each message.
+   *
+   * If you delete old history or restore a backup, batches that a subscription has not read can disappear from the log.
+   * A subscription with `initial: true` that selects only tables recovers by loading all rows again. Any other
+   * subscription fails with the reason `EventsLost`. To accept the loss and continue, move its position with
+   * `memoir consumers … seek`, or delete the position that you saved yourself.
    *
    * - A copy without `tables` selects the events too, and so can fail with `EventsLost`. Always name its tables.
    * - With `where`, each start reads the tables once, and reloads those in which it now selects other rows.

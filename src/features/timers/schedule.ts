@@ -72,9 +72,11 @@ export function schedule<E extends Events, C extends { readonly handler: (...arg
  * once the timer has fired or changed, and undoing the batch that fired it does not bring it back. If an erasure
  * hashes a key, the timer still fires, and the old key still finds it. Make keys and stream names from ids.
  *
- * If a restore or a failover makes a timer fire again, its deliveries have the same keys as before, unless the event
- * differs or a command emits it in another order. If the restore has also lost the transaction that scheduled the
- * timer, scheduling it again creates a new timer, with new keys.
+ * After you restore a backup, or a database fails over, a timer can fire again, because the store has lost the record
+ * of its firing. If the timer triggers an effect, such as an email, the effect's handler gets the same idempotency key
+ * as before, so the email service can ignore the duplicate. The key changes only if the event differs, or a command
+ * emits it in another order. If the restore has also lost the transaction that scheduled the timer, scheduling it again
+ * creates a new timer, with new keys.
  *
  * Timers need their event type, and their name in `repeats`. Deploy these to all writers before you schedule such a
  * timer. An older release parks it until the newer one is back.

@@ -25,6 +25,10 @@ const inOrder = ['at', 'serial'];
 
 let own: Table | undefined;
 
+/**
+ * memoir stores each timer as a row in an internal table, so snapshots, replicas, past states and undo handle timers
+ * like any other rows. That table appears in a store's files only after the store has scheduled its first timer.
+ */
 export function timersTable(): Table {
   own ??= plainTable(TimerCodec, {
     primaryKey: TIMER_KEY,

@@ -45,7 +45,8 @@ export interface CorrectionMethods<S extends Tables, E extends EventSchemas> {
     options: OnNode<MergeOptions<S, E>> & { readonly dryRun: true },
   ): Promise<MergePreview<S, E>>;
   /**
-   * Commits the changes of a fork on all nodes, as `store.merge` does. Call it on the leader.
+   * Commits the changes of a fork on all nodes, as `store.merge` does. Call it on the leader. If another node has
+   * become the leader since you made the fork, fork and replay again on that node.
    *
    * A fork is merged at most once, so you can repeat the call with the same fork after `OutcomeUnknown`.
    *

@@ -193,6 +193,12 @@ interface NodeCalls<S extends Tables, C extends Commands<S, E>, E extends EventS
   ): Promise<Committed<AnswerOf<Pick<C, N>>>>;
   /**
    * A linearizable read: the query sees every command that any node has answered before this call.
+   *
+   * During a deploy, a node with the new release converts the leader's rows to the new schemas. If the new release has
+   * a data upgrade, reads on that node wait or fail until the last old node has stopped. If the new release adds or
+   * changes a projection, reading that projection throws `ProjectionStale` until a leader with the new release has
+   * built the projection.
+   *
    * @throws (rejects) `LogRefused` if no leader answers in time, this node has halted, or the data still lack an
    *   upgrade of its release; what the query throws
    */

@@ -14,6 +14,13 @@ import { Node } from './node.js';
  * A handler need not be deterministic, unless clients or `replay` run it, too. It can run more than once for one call,
  * when the leader changes, but takes effect at most once. Its result must be plain data, because it may travel.
  *
+ * If a command's handler reads an event stream, with `decideOn` or `tx.stream`, the events come from the leader's
+ * history. The leader lacks old events if you delete history, or if the nodes have no `log` option. In those cases,
+ * list the streams in `streamsAsState`.
+ *
+ * If a command's handler hangs or exhausts the memory, the leader fails. The next leader then runs the same command
+ * again, and fails too. Stop the program that sends that command, and deploy a fixed handler.
+ *
  * The leader sets the time of each batch, fires timers, deletes expired rows, builds projections, and runs data
  * upgrades and effects. Their handlers write with `node.run`, and `node.effects` controls deliveries from any node. A
  * new leader repeats, with the same keys, the deliveries whose outcome the last leader has not stored.
@@ -28,6 +35,14 @@ import { Node } from './node.js';
  * While the data do not fit a node's release, its calls fail, its streams deliver nothing, and it writes nothing as a
  * leader. A node checks the data as `openStore` does, so the checks also cover the retained history and waiting timers
  * and deliveries.
+ *
+ * Even after `memoir plan` has passed, the old release can write data that the new release refuses, such as a row that
+ * violates a new unique index. An upgraded node then reports the cause to `onError`. If no old node is left, the
+ * cluster accepts no commands, but loses nothing.
+ *
+ * To recover, stop the deploy, and if all nodes are already upgraded, restart one node with the old release, which
+ * becomes the leader. Correct the data through an old node, or correct the new release. Then restart the upgraded
+ * nodes, and continue the deploy.
  *
  * A node halts if it cannot write its folder, if raftd dies, or if it gets a damaged entry.
  *

@@ -1,6 +1,8 @@
 // What a store does when it finds state in the operators of a pipeline. A transaction that shows it fails, except in a
 // state machine. If wrong rows may have been committed, the pipeline's tables and those of its readers cannot be read.
 // The log records that, and the record holds for the same version and text until a scrub of the whole log finds none.
+// The record survives a restart. To recover, the user replaces the operator with a durable one, such as `durable.scan`,
+// and raises the pipeline's `version`.
 //
 // While the tables cannot be read, `diff`, mirrors and streams that select the pipeline's rows throw `ProjectionStale`
 // too. Streams of whole batches continue, because replicas need them. The commands of `createFsm` can still read the

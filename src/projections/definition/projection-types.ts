@@ -89,6 +89,10 @@ export interface ProjectionSources<S extends Tables, E extends Events> extends K
   /**
    * The tables that the folds read or receive changes of, by their names in the store. They may belong to other
    * projections.
+   *
+   * Without `sources`, a transaction that reads the projection sees the result of its own events so far. With
+   * `sources`, memoir updates the projection only at the end of each transaction, so a read after a write to a source
+   * throws; see `readStale`.
    */
   readonly sources?: S;
   /** The event types that the folds handle, defined as in the store's `events`. */
@@ -116,7 +120,13 @@ export interface ProjectionSources<S extends Tables, E extends Events> extends K
 export interface TableProjection<O extends Tables, S extends Tables, E extends Events> extends ProjectionSources<S, E> {
   /** The tables that the projection writes, by their names in the store. */
   readonly tables: O;
-  /** The functions that update `tables` for each event and each changed source row; see {@link Folds}. */
+  /**
+   * The functions that update `tables` for each event and each changed source row; see {@link Folds}.
+   *
+   * If a projection's code is not deterministic, a rebuild gives different rows. In development mode, memoir throws
+   * `ImpureFold` if the code reads the clock or calls `Math.random`. You get no error if the code depends on the
+   * machine's time zone or locale.
+   */
   readonly on: NoInfer<Folds<O, S, E>>;
 }
 

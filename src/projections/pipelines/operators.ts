@@ -99,8 +99,10 @@ export function remove<T>(table: SavedTable<T>, key: KeyOf<T>): RowWrite {
 
 /**
  * A `scan` for each key, whose state is a row of a pipeline's table, so that it outlives a subscription. It writes the
- * row itself, whatever operators follow, and then emits `{ key, row }`. Several branches can subscribe to it. If it
- * is inside a `mergeMap`, add `share()` before they do: otherwise each creates a scan of its own.
+ * row itself, whatever operators follow, and then emits `{ key, row }`. Several branches can subscribe to it. If it is
+ * inside a `mergeMap`, add `share()` before they do: otherwise each creates a scan of its own.
+ *
+ * Prefer `scanBy` to RxJS's `groupBy`, which is slower because it creates operators for each key in each batch.
  *
  * @param table a table of `saved`
  * @param keyOf returns the primary key of the row that a value affects

@@ -18,6 +18,11 @@ const TIES_FACTOR = 4;
 /**
  * Chooses the cheapest way to read rows, by the numbers of entries in the ranges of the view's indexes. It reads no
  * rows, and nothing that it looks at counts as read by a live query or a transaction.
+ *
+ * memoir plans a declarative query again on each run, so a small query is slower than the same scan written by hand. A
+ * cache of plans would be unsafe in a `createFsm` cluster, where every machine runs every command. The machines could
+ * have cached different plans, and the plan can decide whether a command fails: the store's option `strict` refuses a
+ * scan that skips too many rows.
  */
 export function planRead(view: object, read: Read): Plan {
   return planWith((table) => readerOf(view, table).statistics, read);

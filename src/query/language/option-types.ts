@@ -158,6 +158,10 @@ interface OneOptions<D extends Database, N, O> {
   /**
    * Related rows, which become fields of the result. A to-many relation takes all query options. A to-one relation
    * takes `where`, `select` and `with`.
+   *
+   * Suppose that you query users with their tickets. A `where` inside `with` filters only the tickets, so users without
+   * a matching ticket stay in the result, as in a left join. To drop those users, add
+   * `$has: { tickets: { status: 'open' } }` to the outer `where`.
    */
   readonly with?: With<D, N, FieldValue<O, 'with'>>;
 }
@@ -217,9 +221,13 @@ interface GroupOptions<D extends Database, N, O> extends TotalOptions<D, N>, Pag
   /**
    * The fields to group by, including related ones such as `assignee.team`. Use an object to name the keys.
    *
-   * Weeks begin on Monday, and periods without rows are left out. To group by the elements of an array, write
-   * `groupBy: { tag: { each: 'tags' } }`. A row then counts once for each of its distinct tags. A missing key counts as
-   * null, which forms a group.
+   * To group by time, use `day`, `week` or `month`, as in `groupBy: { start: { week: 'createdAt' } }`. Each group's key
+   * is the Date at which its period begins. Grouping by time uses UTC, and reads numbers as milliseconds. Times in
+   * seconds land in January 1970, and values that are not times form the group `null`. To group by local days, store
+   * the local date in a field. Weeks begin on Monday, and periods without rows are left out.
+   *
+   * To group by the elements of an array, write `groupBy: { tag: { each: 'tags' } }`. A row then counts once for each
+   * of its distinct tags. A missing key counts as null, which forms a group.
    */
   readonly groupBy: readonly PathTo<Columns<D, N>, Scalar>[] | Readonly<Record<string, GroupKey<Columns<D, N>>>>;
   readonly having?: RowCondition<GroupRow<Columns<D, N>, O>> | undefined;

@@ -33,6 +33,10 @@ export interface Member {
  * A log that several processes append to, as blocks of a replicated database. It has no lock: the database accepts one
  * block per index, so a process that has missed a block cannot append until it has read it. Its appends reject with
  * `Conflict` until then, and nothing is written.
+ *
+ * If a process appends a block of batches, and the database's answer is lost, the process sends the same block again.
+ * The database holds only one block under each number, so nothing is stored twice. The append has succeeded if the
+ * block under that number is the process's own.
  */
 export class BlockLog extends BlockReader implements ByteLog {
   readonly caps: LogCaps;

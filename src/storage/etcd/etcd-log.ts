@@ -8,6 +8,9 @@ export type EtcdLogOptions = EtcdOptions & SharedLogOptions;
 /**
  * A log in etcd, for a store that several processes share. It needs no additional npm package.
  *
+ * etcd suits a small log. For many writes or a long history, use JetStream or PostgreSQL. Unlike PostgreSQL, etcd and
+ * JetStream elect a new leader automatically.
+ *
  * A transaction resolves when it is on the disks of a majority of etcd's nodes. memoir uses gRPC, so a proxy in front
  * of etcd must pass HTTP/2. Back up the log with etcd's own tools, such as `etcdctl snapshot save`.
  *

@@ -44,6 +44,14 @@ export interface FileLogOptions {
    * or `never`, which leaves it to the operating system. Unless it is `always`, a crash of the machine can lose the
    * newest entries. A sync can then also fail after its transactions have resolved: `onError` gets `OutcomeUnknown`,
    * the store becomes read-only, and `close` unlocks the folder and rejects. Default: `always`.
+   *
+   * With every value, a crash of the process loses nothing. If a crash of the machine loses transactions, subscribers
+   * may already have seen them. So unless the value is `always`, memoir gives the log a new lineage after such a crash,
+   * and refuses to resume from positions that were saved under the old lineage.
+   *
+   * If you back up to S3 from Windows, keep this option at `always`. Otherwise a power cut can remove batches from the
+   * folder that were already uploaded. The folder then no longer matches the backup, and uploads fail until you start a
+   * full copy with `memoir backup --new-generation`.
    */
   readonly fsync?: 'always' | 'never' | { readonly everyMs: number };
   /**

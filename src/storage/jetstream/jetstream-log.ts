@@ -8,7 +8,8 @@ export type JetStreamLogOptions = JetStreamOptions & SharedLogOptions;
 
 /**
  * A log in NATS JetStream, for a store that several processes share. It needs the packages `@nats-io/jetstream` and
- * `@nats-io/transport-node`.
+ * `@nats-io/transport-node`. If esbuild bundles your program as an ES module, pass `--external:@nats-io/*` to leave out
+ * the NATS client.
  *
  * If you create its streams yourself, give `memoir_<name>_blocks` the subject `memoir.<name>.blocks`, republished to
  * `memoir.<name>.stored`. Give `memoir_<name>_values` the subject `memoir.<name>.values.*`, and

@@ -5,11 +5,22 @@ import { TIMER_MS_MAX } from '../../platform/platform.js';
 /**
  * Where a backup is.
  *
+ * If you set `AWS_ENDPOINT_URL`, memoir puts the bucket's name into the path of each request. If your provider needs
+ * the name in the host name instead, set `MEMOIR_S3_PATH_STYLE=false`.
+ *
+ * To write a backup, memoir needs `s3:ListBucket` on the bucket, and `s3:GetObject`, `s3:PutObject` and
+ * `s3:DeleteObject` on the objects under the backup's prefix. A restore needs only `s3:ListBucket` and `s3:GetObject`,
+ * so give only those two permissions to staging, to monitors and to restore drills.
+ *
  * If the bucket encrypts with a KMS key of your own, also allow `kms:GenerateDataKey` and `kms:Decrypt` on that key,
  * and check that its policy admits the role. A restore needs only `kms:Decrypt`.
  *
  * A bucket with versioning keeps what memoir deletes, and a version of the backup's head for each round. memoir warns
  * of such a bucket at each start, with the reason `BucketVersioned`.
+ *
+ * To delete the old versions after a day or more, give the bucket a lifecycle rule with `"Status": "Enabled"`,
+ * `"NoncurrentVersionExpiration": { "NoncurrentDays": 1 }` and `"Expiration": { "ExpiredObjectDeleteMarker": true }`.
+ * Limit the rule to your backup's prefix, as in `"Filter": { "Prefix": "shop/" }`.
  */
 export interface BucketOptions {
   /** `s3://bucket/prefix`. Each store needs a prefix of its own. */

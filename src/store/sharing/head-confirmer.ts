@@ -1,6 +1,10 @@
 // Confirms that a process has every batch that other processes acknowledged before a call began
 // (docs/design/shared-logs-and-tenants.md#confirmed-outcomes).
 //
+// A transaction that writes nothing must ask the database whether its process has missed any batches. That request
+// costs about as much as a small write, and concurrent transactions share one request. Fetching new batches before
+// every transaction would be simpler, but transactions that do write would then need an extra round trip.
+//
 // Invariants:
 // - Calls are numbered in the order in which they begin.
 // - A sync or an append that succeeds confirms exactly the calls that began before it did.

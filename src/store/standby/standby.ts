@@ -1,5 +1,12 @@
 // A standby does two things concurrently: it tries the lock, and it keeps a state warm.
 // See docs/design/servers-and-clients.md#standby.
+//
+// When the old process releases the data folder during a deploy, the waiting new process, the _standby_, opens the
+// store in the ordinary way. The only difference is that it starts from the state that it has already loaded, instead
+// of a snapshot. So a store behaves the same after a takeover as after a normal start.
+//
+// If a new release's definitions do not fit the stored data, its standby process usually fails while it loads the data.
+// The old process is then still running, and keeps serving.
 
 import type { ByteLog, LogPlan } from '../../log/byte-log.js';
 import { Cancellation, onAbort } from '../../platform/async/abort.js';

@@ -143,7 +143,8 @@ export interface ReadableStore<
   waitFor(offset: number | Position, options?: { readonly signal?: Abort }): Promise<void>;
   /**
    * Sizes, memory use, and the lag of each subscriber. It is cheap enough to poll: the cost depends only on the number
-   * of tables, indexes, pins and subscribers.
+   * of tables, indexes, pins and subscribers. Give your views and subscribers a `label`, so that you can recognize them
+   * in the lists of pins and subscribers.
    *
    * In `memory`, `stateBytes` and `windowBytes` are estimates. They count a shared value once per row version; text
    * outside Latin-1 takes twice its estimate, and long strings can leave part of each heap page empty. The state
@@ -189,7 +190,9 @@ export interface ReadableStore<
    */
   check(): void;
   /**
-   * Starts a projection that follows this store at its own pace, outside its transactions, with tables of its own.
+   * Starts a projection that follows this store at its own pace, outside its transactions, with tables of its own. Use
+   * it for a projection that is too slow to run in every transaction. To read your own write there, first await
+   * `waitFor(offset)` on the store that `project` returns.
    *
    * A read of the past at a date waits for the batches up to that date. One without an upper bound waits for all
    * batches, as does the marker `caughtUp`. `now`, `read` and `live` show only what is folded.

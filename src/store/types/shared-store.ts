@@ -34,7 +34,7 @@ export interface SharedStore<S extends Tables, E extends Events = NoEvents> exte
   writer(): Observable<WriterInfo>;
   /**
    * Resolves when this store has every batch that any process acknowledged before the call, so that the next read is up
-   * to date.
+   * to date. Call it before `batchOf(id)` if another process may have committed that transaction.
    *
    * JetStream has no linearizable reads, so there it appends an empty block, which concurrent calls share.
    *

@@ -45,6 +45,10 @@ const OPTIONS = [...POSTGRES_OPTIONS, 'name', 'address', 'takeoverMs', 'timeoutM
  * - Size PostgreSQL by the commits, since an idle open store costs it little. Concurrent commits of a process share a
  *   statement, so a few busy processes cost it less than many quiet ones.
  *
+ * Let clients send their credentials in HTTP headers. The process that owns the store calls `authenticate` again on a
+ * forwarded request, which has no TLS client certificate. A `Set-Cookie` header from that process does not reach the
+ * browser.
+ *
  * To outgrow one database, call `openStores` for each, and divide the memory among them. Note in an ordinary store
  * where each tenant is, and give each set of stores a handler with its own `prefix` and `address`.
  *

@@ -52,7 +52,10 @@ const REQUEST_BYTES_MAX = 2 ** 28;
  * the socket `control.sock` in that folder, or on Windows by a named pipe. Only the same user can send requests.
  * A node takes `memoir cluster` and `consumers`, and `undo` if it is the leader. It refuses `import`.
  *
- * @param store a store with a log in files, or a node from `openNode`
+ * A store in PostgreSQL has no data folder, so create a separate folder for each such store. Pass that folder as `dir`
+ * here, and as `--control` to the command line. If the log has `writers: 'many'`, you need no socket.
+ *
+ * @param store a store with a log in files or in PostgreSQL, or a node from `openNode`
  * @param options `dir`: its data folder; without one, any existing folder that no other socket uses
  * @returns the socket, to be closed before the store
  * @throws (rejects) `OptionInvalid`; errors of the file system

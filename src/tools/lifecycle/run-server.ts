@@ -43,7 +43,10 @@ const DISK_TRIALS = { firstMs: 1000, maxMs: 30_000 };
 /**
  * Runs this process as the HTTP server of one store, alone or under `memoir supervise`. It answers health checks below
  * `/health`, and opens the control socket. On SIGINT or SIGTERM, it lets running routes and effects finish, closes the
- * store, and **exits the process**.
+ * store, and **exits the process**. Code after `runServer` never runs, so flush your logger in `onClose`.
+ *
+ * The health checks need no login. `/health` answers 503 if the log refuses writes. Use only that path as a liveness
+ * probe.
  *
  * The exit code is 1 if starting or closing fails. If the log in `dir` fails, the server answers reads until the disk
  * accepts writes again. Then it also exits with 1, so run it under something that restarts it.
@@ -66,7 +69,8 @@ const DISK_TRIALS = { firstMs: 1000, maxMs: 30_000 };
  *
  * It closes a connection that has been idle for two minutes. Your load balancer must close it earlier.
  *
- * It runs one store from `openStore`. For a cluster or many stores, use `nodeHandler`.
+ * It runs one store from `openStore`. For a cluster or many stores, use `nodeHandler`. If you run your own HTTP server,
+ * call `handler.drain` when you stop that server.
  *
  * @throws (rejects) `OptionInvalid`
  * @example

@@ -1,5 +1,9 @@
 // Makes the mirrored tables equal to the store, whatever they contain, except for the kept events. The store's rows and
 // events stream into temporary tables, and the database finds the differences. So memory does not grow with the data.
+//
+// A mirror does this on its first run, after a schema change, an erasure or a restore, and when unread batches have
+// been deleted. Dropping and refilling the mirrored tables would be simpler, but would lose the user's SQL views,
+// indexes and grants.
 
 import { platform, type Position } from '../../core/facade.js';
 import type { Session } from './databases/database.js';

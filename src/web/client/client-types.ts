@@ -67,6 +67,8 @@ export interface ConnectOptions<S extends Tables, C, U extends User = User> {
    *
    * If its error has the code `OutcomeUnknown`, the server no longer knows whether the command has run. A refused
    * undo or redo is listed too, with the name `memoir.undo` or `memoir.redo`.
+   *
+   * A logout with `close({ forget: true })` deletes these commands, so check first that `status.refused` is empty.
    */
   readonly keepRefused?: boolean;
   /** How long rows stay synced after the last subscriber of their query has left, in ms. Default: 5,000. */
@@ -220,7 +222,8 @@ export interface Client<S extends Tables, C> extends Disposable {
     options: ServerQueryOptions & { readonly page: true },
   ): Promise<QueryPage<ServedResult<A, B>>>;
   /**
-   * Asks the server for the result of a query, once.
+   * Asks the server for the result of a query, once. To read a past state, pass a log offset or a Date as `at`. The
+   * server answers only if the table's access rule has `past: true`.
    *
    * @throws (rejects) `ServerError`, `StoreClosed`, and the errors of `fetch`
    */

@@ -12,6 +12,11 @@ import { SyncedClient } from './synced-client.js';
  *   responds.
  * - A random default in the schema of a table differs in each run of a handler. Do not use one for a key.
  *
+ * Over HTTP/1.1, a user's fifth and later tabs show changes late. Browsers allow only six connections to a host, so
+ * memoir lets four tabs keep a connection open, and the others poll. Without HTTPS, the tabs cannot coordinate, so six
+ * visible tabs use up all connections and block every other request. Serve the page and the API from one origin over
+ * HTTP/2.
+ *
  * @param options the `url`, the `tables` and `commands` that the server has, and the `user`; see {@link ConnectOptions}
  * @throws `OptionInvalid` for a missing, unknown or invalid option; `DefinitionInvalid` for an invalid definition
  *

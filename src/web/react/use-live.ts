@@ -12,6 +12,9 @@ const SKIPPED: Synced<undefined> = { value: undefined, isLoading: false };
  * Wrap a query that is a plain function in `useCallback`, or the hook subscribes again at each render. If the query is
  * undefined, the hook subscribes to nothing: `value` is undefined, and `isLoading` is false.
  *
+ * A query that contains `Date.now()` never finishes loading, because each render creates a different query. Keep the
+ * time in the component's state.
+ *
  * @throws the error of the query, for an error boundary
  *
  * @example

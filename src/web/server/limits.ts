@@ -56,7 +56,13 @@ export interface ServerLimits {
   readonly memoryPerUser?: number;
   /** The maximum number of times that a query follows a relation, in `with`, `$has` or a field. Default: 100. */
   readonly relationsPerQuery?: number;
-  /** The maximum number of values in the input of a command. Each object, array and scalar is one. Default: 20,000. */
+  /**
+   * The maximum number of values in the input of a command. Each object, array and scalar is one. Default: 20,000.
+   *
+   * A slow schema, command handler or access rule blocks all users, because these functions run synchronously. For
+   * example, a user can send a large invalid input, for which Zod takes long to list every error. If you do not trust
+   * your users, lower this limit.
+   */
   readonly valuesPerInput?: number;
   /**
    * The maximum size of the stored outcomes and sessions of all users, in estimated bytes. Near it, the server refuses

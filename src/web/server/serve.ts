@@ -113,10 +113,14 @@ export function serve<
  * `Request` and `Response`; for node:http and Express, pass it to `nodeHandler` of `memoir/server/node`.
  *
  * In Hono, write `app.all('/api/*', mount(handler))`, with `mount` from `hono/mount`. In Bun, write
- * `Bun.serve({ fetch: handler })`.
+ * `Bun.serve({ fetch: handler })`. Raise Bun's option `idleTimeout` if a command or the first result of a query can
+ * take longer than 8 seconds.
  *
  * Reading a very large batch from the past blocks all users, about as long as writing it did. So write large imports in
  * transactions of a few thousand rows.
+ *
+ * A serverless function would load the whole state at each cold start. Run the store in a server instead, and let your
+ * functions call that server.
  *
  * @param served any store, a replica, or a state machine
  * @throws `DefinitionInvalid` if an option is invalid, or if the store lacks the `sessionTables` that `commands` need

@@ -1,4 +1,4 @@
-// The recipe for rolling deploys in docs/operate/change-projection.md.
+// The recipe for rolling deploys in the doc comment of the option `rebuild`.
 import { expect, it, onTestFinished } from 'vitest';
 
 import { openStore, type Projection } from '../../../src/entries/index.js';

@@ -75,7 +75,14 @@ export interface Counted {
   readonly bodies: readonly Uint8Array[];
 }
 
-/** Decides which entries count, and keeps the state that follows from them. */
+/**
+ * Decides which entries count, and keeps the state that follows from them.
+ *
+ * A new leader commits a claim before it runs commands. Raft applies entries in order, so once the leader has applied
+ * its own claim, it has every batch of the earlier leaders. A leader numbers the entries that it proposes, and nodes
+ * ignore a number that they have already seen, so a leader can safely propose an entry twice. Nodes also ignore entries
+ * from an earlier leader once they have applied the new leader's claim.
+ */
 export class Fence {
   state = EMPTY_STATE;
   /** The pieces of the large entry that is under way. */

@@ -115,6 +115,11 @@ export function entriesStart(bytes: Uint8Array): number {
  * still have the zeros of free space, which tells them from damage. etcd does the same, in `isTornEntry`.
  * See docs/design/folders-and-backups.md#groups-over-free-space.
  *
+ * After a crash, memoir cannot always tell an unfinished write from a faulty disk. If the disk has zeroed a sector of
+ * the last completed write, memoir takes that write for unfinished, and discards up to 32 KiB of acknowledged batches
+ * without an error. Conversely, if a power cut has left a sector half written, memoir can report the log as `Damaged`
+ * although nothing acknowledged is lost. In that case, run `memoir repair`, which keeps all acknowledged batches.
+ *
  * @param after frames up to this offset are ignored
  */
 function isOneAppend(tail: Tail, from: number, after: number): boolean {

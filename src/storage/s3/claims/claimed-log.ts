@@ -32,7 +32,8 @@ export interface ClaimedLogOptions
    * for which your event loop blocks. Default: 30,000.
    *
    * `Infinity` chooses manual takeovers: the store keeps writing while the bucket is unavailable, and after a crash, a
-   * program with another folder waits for `memoir lock s3://bucket/prefix --take-over`.
+   * program with another folder waits for `memoir lock s3://bucket/prefix --take-over`. Before you run
+   * `memoir lock --take-over`, make sure that the program that holds the claim has stopped.
    */
   readonly takeoverMs?: number | undefined;
   /**

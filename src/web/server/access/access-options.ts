@@ -82,7 +82,8 @@ export interface AccessRule<S extends Tables, N extends keyof S, U extends User 
    * grants access. So the row is hidden in these cases:
    *
    * - A comment is deleted while its ticket is private, and then that is shared.
-   * - A member joins after the row was deleted, or is removed in a batch before or after the deletion.
+   * - The `read` condition looks up the user in a table of team members, and the user was added to that table after the
+   *   row was deleted, or was removed in a batch before or after the deletion.
    * - A comment is deleted, and its ticket in a later batch.
    *
    * If a cascade deletes a ticket's comments, or a project with its members, they stay visible to those who saw them.
@@ -129,10 +130,19 @@ export interface AccessOptions<S extends Tables, E extends EventSchemas, U exten
    * none.
    */
   readonly relations?: X & StatedRelations<S>;
-  /** Which events a user may read, by event type. A type without a rule is hidden. Default: all hidden. */
+  /**
+   * Which events a user may read, by event type. A type without a rule is hidden. Default: all hidden.
+   *
+   * To show all `Closed` events to every user, write `events: { Closed: true }`. To decide for each event, replace true
+   * with a function `(user, event, view) => boolean`. `view` shows the current tables, so the ticket of an old event
+   * may have been deleted. Return false in that case.
+   */
   readonly events?: EventRules<S, E, U>;
   /**
    * The properties of a batch's `meta`, such as `actor`, that a user receives with changes and events. Default: none.
+   *
+   * The server records who ran each command as `meta.actor`. To let users see who made each change, write
+   * `meta: ['actor']`.
    */
   readonly meta?: PerUser<U, readonly string[]>;
 }

@@ -1,5 +1,6 @@
 // The memory that a server holds for its users, in estimated bytes. Whatever grows with a request is a charge: a
-// partial result, a subscription, a past state, pinned history, an answer that the client has yet to read.
+// partial result, a subscription, a past state, pinned history, an answer that the client has yet to read. Measuring
+// the heap would be more exact than these estimates, but would not tell which user is responsible.
 //
 // Invariants:
 // - A charge counts once for the process, and once for each user who has a request among its holders. Without holders,
