@@ -62,7 +62,7 @@ describe.each(KINDS)('%s', (_, create) => {
     });
     expect(saveUpTo(store, 300)).toBeUndefined();
     heap.fill();
-    const message = expect.stringMatching(/`store\.compact\(offset\)`.*`keep`/);
+    const message = expect.stringMatching(/`store\.compact\(offset\)`.*`keep: \{ bytes \}`/);
     expect(saveUpTo(store, 300)).toMatchObject({ code: 'HistoryFull', message });
     expect(await warnings()).toContainEqual(expect.objectContaining({ reason: 'HeapNearlyFull', message }));
     expect(warnedAt).toBeLessThan(store.head);

@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { cpSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { buffer, text } from 'node:stream/consumers';
 
 import { beforeAll, describe, expect, it } from 'vitest';
@@ -289,7 +289,7 @@ describe('npm start without git', () => {
     const { id } = loadRecordedHistory()[9]!;
     // The program looks for a repository two folders above itself, and for the recorded history in its own folder.
     const copy = join(tarball(), 'examples/git-time-machine/main.mjs');
-    cpSync(main, copy);
+    cpSync(dirname(main), dirname(copy), { recursive: true }); // with the chunks of the bundle
     const [printed, refused] = await Promise.all([
       run('node', [copy, '--tree', id.slice(0, 7)], tarball()),
       run('node', [copy, '--verify', '3'], tarball()),

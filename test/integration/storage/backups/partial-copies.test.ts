@@ -137,7 +137,7 @@ function damage(file: string): void {
 }
 
 it.each([
-  ['log-0000000000000001.avro', 2],
+  ['log-0000000000000001.avro', 3],
   ['snapshot-0000000000000002.avro', 3],
 ])('names the damaged file %s, and advises a repair', async (name, head) => {
   await backUp();

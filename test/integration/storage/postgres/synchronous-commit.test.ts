@@ -76,7 +76,7 @@ it('has the setting in every statement of the catalog that writes outside a tran
   const writes = Object.values(statements)
     .flat()
     .filter((text) => /\b(insert|update|delete) /.test(text));
-  expect([writes.length, writes.filter((text) => !text.includes('synchronous_commit'))]).toEqual([11, []]);
+  expect([writes.length, writes.filter((text) => !text.includes('synchronous_commit'))]).toEqual([12, []]);
 });
 
 it('loses no acknowledged write in a crash of a server with synchronous_commit = off', async () => {
