@@ -105,7 +105,14 @@ export class Node implements AsyncDisposable {
   async read<A>(query: (view: View) => A, options: RequestOptions = {}): Promise<A> {
     checkOptions('the call', options, ['timeoutMs', 'signal']);
     using deadline = this.#deadlines.start(options);
-    return (await readableStore(this.#host, deadline)).read(query);
+    const store = await readableStore(this.#host, deadline);
+    try {
+      return store.read(query);
+    } catch (error) {
+      if (!(error instanceof MemoirError && error.reason === 'FoldChanged')) throw error;
+      await this.#host.until(this.#hasComparedRefused(), deadline);
+      return (await readableStore(this.#host, deadline)).read(query);
+    }
   }
 
   watch<A>(query: (view: View) => A, options: NodeWatchOptions = {}): Promise<Watched<A>> {
@@ -121,6 +128,7 @@ export class Node implements AsyncDisposable {
   async waitForRelease(options: WaitOptions = {}): Promise<void> {
     checkOptions('waitForRelease', options, ['signal']);
     await this.#wait('the release', () => this.#hasRelease(), options);
+    await this.#wait('the release', this.#hasComparedRefused(), options);
   }
 
   async waitForRebuilds(options: WaitOptions = {}): Promise<void> {
@@ -134,6 +142,7 @@ export class Node implements AsyncDisposable {
       throw new MemoirError('ProjectionStale', message, { reason: 'RebuildFailed', projection });
     };
     await this.#wait('the rebuilds', isOver, options);
+    await this.#wait('the rebuilds', this.#hasComparedRefused(), options);
   }
 
   undo(target: UndoTarget, options: CorrectionOptions = {}): Promise<unknown> {
@@ -196,6 +205,20 @@ export class Node implements AsyncDisposable {
     if (!host.hasLogRelease || !freshness.hasStarted || !folder.isCurrent) return false;
     const { current } = reporter;
     return leadership?.isWritable ?? (current !== undefined && !current.notReady && state.entry >= current.entry);
+  }
+
+  /**
+   * After the leader has repaired a projection, a follower refuses to read it until its own folds have given the same
+   * rows. Returns a condition that holds when that comparison has ended.
+   */
+  #hasComparedRefused(): () => boolean {
+    const host = this.#host;
+    let hasEnded = false;
+    void Promise.allSettled([host.opened.parts.scrub.waitForRefused()]).then(() => {
+      hasEnded = true;
+      host.changed.notify();
+    });
+    return () => hasEnded;
   }
 
   async #wait(what: string, condition: () => boolean, { signal }: WaitOptions): Promise<void> {

@@ -358,6 +358,16 @@ describe('in a cluster', () => {
     expect(await answers).toEqual([120, 120]);
   });
 
+  it('a read on a follower waits until that follower has compared the repaired rows', async () => {
+    const { nodes, resume } = await deployHeld(revenue(gross));
+    const leader = nodes.find((node) => node.status().id === node.status().leader)!;
+    const follower = nodes.findLast((one) => one !== leader)!;
+    const answer = Promise.withResolvers<unknown>();
+    follower.store.changes().subscribe(() => answer.resolve(follower.read(revenue().read as never)));
+    resume();
+    expect(await answer.promise).toBe(120);
+  });
+
   it('only a deletion of history waits for the scrub of a long log with the same text', async () => {
     asLongLog();
     const { nodes, resume } = await deployHeld(revenue(gross));
