@@ -296,7 +296,7 @@ describe('the contract fails if', () => {
   });
 
   it('invalid bytes make it throw unexpected errors', async () => {
-    const markedFormats = [4, 5];
+    const markedFormats = [7, 8];
     const strict = () =>
       withMethods(create(), (inner) => ({
         apply: (entry) => {
