@@ -64,7 +64,8 @@ describe('a custom codec with a shape', () => {
 
   it('accepts an undefined field, also as a member of a union', () => {
     for (const codec of [maybe(Note), t.union([maybe(Note), t.null]), types.withFallback(maybe(Note), O.none)])
-      for (const note of [{ text: undefined }, {}]) expect(emit(codec, O.some(note))).toStrictEqual(O.some({}));
+      for (const note of [{ text: undefined }, {}])
+        expect(emit(codec, O.some(note))).toStrictEqual(O.some({ text: undefined }));
   });
 
   it('decodes and encodes as before, and leaves the codec unchanged', () => {
