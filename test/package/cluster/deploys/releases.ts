@@ -182,6 +182,7 @@ export function migration(steps: 1 | 2): Change {
   const second = steps === 2 ? '3: (task) => task' : '';
   return all(
     replace('schema.ts', 'title: z.string()', 'title: z.array(z.string())'),
+    replace('schema.ts', "['owner'] }, limits }", `['owner'] }, limits, version: ${steps + 1} }`),
     replace('commands.ts', 'user.id, title,', 'user.id, title: [title],'),
     define(`export const migrate = { tasks: { 2: (task) => ({ ...task, title: [task.title] }), ${second} } };`),
   );
