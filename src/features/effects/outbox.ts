@@ -1,6 +1,6 @@
 import type { EventDefinition } from '../../codecs/definitions/event.js';
 import type { AnyBatch, AnyChange, AnyEvent } from '../../log/batch.js';
-import { isCopiedLog, isSameLog } from '../../log/lineage.js';
+import { isCopiedLog, isSameLog, rootOf } from '../../log/lineage.js';
 import { firstAfterRestore, recordFirstAfterRestore } from '../../log/system-catalog/restores.js';
 import { platform } from '../../platform/platform.js';
 import { changeOf } from '../../txn/writes/row-change.js';
@@ -108,7 +108,7 @@ export class Outbox {
     const version = this.events.get(event.type)!.migrations.length + 1;
     const prefix = this.store === undefined ? '' : `${encodeURIComponent(this.store)}:`;
     const deliveries = tx.writer(DELIVERIES_TABLE);
-    let key = timer && tx.rulesVersion >= 2 ? prefix + firingKey(effect, timer, event, place) : undefined;
+    let key = timer && tx.rulesVersion >= 2 ? prefix + firingKey(tx, effect, timer, event, place) : undefined;
     // The key is taken if an undo has brought back a timer whose delivery still waits.
     if (key === undefined || deliveries.has(key)) key = prefix + deliveryKey(effect, id, at, place);
     const row = { key, effect, offset, place, at, meta, version, parked: undefined, ...event };
@@ -146,9 +146,19 @@ function deliveryKey(effect: string, id: string, at: number, place: number): str
  * command may then emit another event in the same place, so the key has a digest of the event. That has only 16 bits,
  * so that it cannot confirm a guess of erased data.
  */
-function firingKey(effect: string, timer: TimerRow, { type, stream, data }: AnyEvent, place: number): string {
-  const id = timerIdOf(timer.meta) ?? `${timer.offset}.${timer.serial}`;
+function firingKey(tx: OpenTransaction, effect: string, timer: TimerRow, event: AnyEvent, place: number): string {
+  const { type, stream, data } = event;
+  const id = timerIdOf(timer.meta) ?? substituteId(tx, effect, timer);
   return deliveryKey(effect, `timer.${id}.${hashOf([type, stream, data]) >>> 16}`, timer.at, place);
+}
+
+/**
+ * Identifies a timer that was set without effects, or by 0.13. Other stores can have the same offset and serial number,
+ * so it adds the lineage in the effect's row. A restore leaves that unchanged until the effect is resumed.
+ */
+function substituteId(tx: OpenTransaction, effect: string, { offset, serial }: TimerRow): string {
+  const { lineage } = tx.writer(EFFECTS_TABLE).get(effect) as unknown as EffectRow;
+  return `${rootOf(lineage)}.${offset}.${serial}`;
 }
 
 /** Percent-encodes a text only if it is unsafe in an HTTP header, so that people and erasures can search the rest. */

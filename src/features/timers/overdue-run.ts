@@ -6,6 +6,9 @@ import type { OpenTransaction } from '../../txn/transaction.js';
 import { withScheduledNext } from './timer-meta.js';
 import type { Timer } from './timer-types.js';
 
+/** A requested time that is further ahead than this always moves the job. */
+const NOW_MS = 60_000;
+
 type Scheduled = Pick<Timer, 'at' | 'type' | 'repeat' | 'meta'>;
 type Stored = Scheduled & { readonly timerKey: string };
 
@@ -17,7 +20,7 @@ type Stored = Scheduled & { readonly timerKey: string };
 export function withOverdueRun<T extends Scheduled>(tx: OpenTransaction, timer: T, old: Stored | undefined): T {
   const bothRepeat = old?.repeat !== undefined && timer.repeat !== undefined;
   if (!bothRepeat || tx.rules.version < 1) return timer;
-  if (tx.rules.version >= 2 && (timer.at <= tx.at || followsLastRun(timer, old)))
+  if (tx.rules.version >= 2 && (timer.at <= tx.at || followsLastRun(timer, old, tx.at)))
     return withoutExtraRun(timer, old, tx.at);
   if (timer.at <= tx.at) return timer;
   if (old.at <= tx.at) return { ...timer, at: old.at, meta: withScheduledNext(timer.meta, timer.at) };
@@ -28,9 +31,9 @@ export function withOverdueRun<T extends Scheduled>(tx: OpenTransaction, timer: 
   throw new MemoirError('OptionInvalid', message, { path: 'at', event: old.type, key: [old.timerKey] });
 }
 
-/** True if the requested time is closer to the job's last run than to its next one, as `Date.now()` at a start is. */
-function followsLastRun({ at, repeat }: Scheduled, old: Stored): boolean {
-  return typeof repeat === 'number' && repeat === old.repeat && at < old.at - repeat / 2;
+/** True if the requested time is about now, as `Date.now()` is, and closer to the job's last run than to its next. */
+function followsLastRun({ at, repeat }: Scheduled, old: Stored, now: number): boolean {
+  return at <= now + NOW_MS && typeof repeat === 'number' && repeat === old.repeat && at < old.at - repeat / 2;
 }
 
 /** For a requested time that would add a run. Later runs follow its intervals, with the smallest shift. */

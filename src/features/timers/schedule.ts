@@ -58,8 +58,9 @@ export function schedule<E extends Events, C extends { readonly handler: (...arg
  * fires. If they also have the same `repeat`, postponing a run that is not yet due is refused: check with `getTimer`,
  * or call `unschedule` first. Timers with equal times fire in the order in which they were set.
  *
- * If both have the same `repeat`, an `at` adds no run if it has passed, or is over half an interval before the next
- * run. The timer keeps that run, and the later ones are counted from `at`. To run the job now, call `unschedule` first.
+ * If both have the same `repeat`, an `at` that has passed adds no run. Neither does an `at` within the next minute, if
+ * it is over half an interval before the next run. The timer keeps that next run, and the later ones are counted from
+ * `at`. To run the job now, call `unschedule` first.
  *
  * A timer has at most 64 KiB, and counts towards the limits of the store. It is parked if its transaction fails, if the
  * release lacks its event type or its function in `repeats`, or if that function throws or returns no later time. A log

@@ -56,7 +56,8 @@ export const timers = feature({
       const isPostponed = old?.repeat !== undefined && old.repeat === timer.repeat && timer.at > old.at;
       if (isPostponed && !isOverdue) throw new Refusal('OptionInvalid');
       const { repeat } = timer;
-      const isSoon = typeof repeat === 'number' && old !== undefined && timer.at < old.at - repeat / 2;
+      const isNow = timer.at <= draft.at + MINUTE;
+      const isSoon = isNow && typeof repeat === 'number' && old !== undefined && timer.at < old.at - repeat / 2;
       if (repeat !== undefined && old?.repeat === repeat && (timer.at <= draft.at || isSoon)) {
         if (typeof repeat !== 'number') return draft.setTimer(timer.key, { ...timer, at: old.at });
         let scheduledAt = timer.at;

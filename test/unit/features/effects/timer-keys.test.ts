@@ -51,6 +51,15 @@ async function open(backup?: Uint8Array, options: object = {}) {
   };
 }
 
+/** A store whose timer was set before it had effects. */
+async function withTimerWithoutId() {
+  const log = fileLog({ dir: testFolder(), fsync: 'never' });
+  const old = await open(undefined, { log, effects: [] });
+  await old.set({ at: 2000 });
+  await old.store.close();
+  return open(undefined, { log });
+}
+
 describe('a timer that fires again after a restore', () => {
   it.each([{}, { key: 'job' }, { key: 'job', repeat: 1000 }])('gives its effect the same key: %j', async (options) => {
     const lost = await open();
@@ -73,12 +82,11 @@ describe('a timer that fires again after a restore', () => {
   });
 
   it('has the same key if it has no id, like the timers of 0.13', async () => {
-    const old = await open(undefined, { effects: [] });
-    await old.set({ at: 2000 });
-    const lost = await open(await old.backUp());
-    const restored = await open(await old.backUp());
+    const lost = await withTimerWithoutId();
+    await lost.store.transact((tx) => tx.emit('Opened', { id: 'earlier' }));
+    const restored = await open(await lost.backUp());
     const keys = await lost.fireAt(2000);
-    expect([keys.length, await restored.fireAt(2500)]).toEqual([1, keys]);
+    expect([keys.length, await restored.fireAt(2500)]).toEqual([2, keys]);
   });
 
   it('gives new keys only to the events of its command that differ', async () => {
@@ -98,6 +106,11 @@ describe('the deliveries of two timers have different keys', () => {
   it('in two stores that do the same', async () => {
     const stores = [await open(), await open()];
     for (const { set } of stores) await set({ key: 'job', at: 2000, repeat: 1000 });
+    expect(await stores[0]!.fireAt(2000)).not.toEqual(await stores[1]!.fireAt(2000));
+  });
+
+  it('in two stores that do the same, if the timers have no ids', async () => {
+    const stores = [await withTimerWithoutId(), await withTimerWithoutId()];
     expect(await stores[0]!.fireAt(2000)).not.toEqual(await stores[1]!.fireAt(2000));
   });
 

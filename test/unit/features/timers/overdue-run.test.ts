@@ -137,6 +137,11 @@ describe('a repeating timer that is scheduled again for a past time', () => {
     expect(await runsOf(everyHour, (at) => ({ at, repeat: DAY }))).toEqual([9, 33, 57]);
   });
 
+  it('moves to an earlier time that is more than a minute away', async () => {
+    const moved = (now: number) => ({ at: now % DAY === 0 ? now : now + DAY / 8, repeat: DAY });
+    expect(await runsOf([24, 30], moved)).toEqual([24, 33, 57]);
+  });
+
   it('adds no run for a time shortly after each start', async () => {
     expect(await runsOf([9, 11, 13], (now) => ({ at: now + 60_000, repeat: DAY }))).toEqual([10, 34, 62]);
   });
