@@ -4,12 +4,12 @@ import type { HistoryStamp } from '../log/history/history-stamp.js';
 import type { Listener } from '../log/memory/feed.js';
 import { onAbort, type Abort } from '../platform/async/abort.js';
 import { detached } from '../platform/async/async-context.js';
+import { HeldCalls } from '../platform/async/held-calls.js';
 import { messageOf } from '../platform/error-message.js';
 import { MemoirError } from '../platform/errors.js';
 import { errorWithHint } from '../platform/hints.js';
 import { rebuiltBy, withReaders } from './building/projection-versions.js';
 import type { ProjectionDefinition } from './definition/projection.js';
-import { HeldCalls } from './held-calls.js';
 import type { ProjectionPast } from './past/projection-past.js';
 import type { Projector } from './projector.js';
 

@@ -5,10 +5,10 @@ import { describe, expect, it } from 'vitest';
 import { testFolder } from '../../support/folders/temporary-folders.js';
 import { root } from '../../support/repository/repository.js';
 
-/** What every commit needs, or what any transaction can use without declaring it. */
-const ALWAYS_USED = ['features/encoding', 'features/memory-budget', 'features/recorded-commands'];
+/** What every commit needs, or what any transaction can use without declaring it. Any store's effect can start one. */
+const ALWAYS_USED = ['features/effects', 'features/encoding', 'features/memory-budget', 'features/recorded-commands'];
 
-/** An update runs about 131 files. */
+/** An update runs about 135 files. */
 const FILES_MAX = 140;
 
 /**

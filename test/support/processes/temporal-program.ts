@@ -49,21 +49,18 @@ async function runServed(): Promise<unknown> {
   return await handler.run('put', 'a', { user: { id: 'ada' } });
 }
 
-async function runAndMigrate(): Promise<unknown[]> {
+async function runAndMigrate() {
   const previous = { tables, commands };
   const next = { rows: table(Row.extend({ isMigrated: z.boolean() }), { primaryKey: 'id' }) };
   const clear = commandOn(next)(z.string(), (tx, id) => void tx.rows.delete(id));
   const migrate = { rows: { 2: (row: z.infer<typeof Row>) => ({ ...row, isMigrated: isLate() }) } };
   const release = { release: 2, tables: next, commands: { clear }, migrate } as const;
   const cluster = localCluster();
-  const other = await openNode({ ...shared, ...previous, consensus: cluster.member('a') });
-  await using node = await openNode({ ...shared, ...release, consensus: cluster.member('b') });
+  await using other = await openNode({ ...shared, ...previous, consensus: cluster.member('a') });
+  await using node = await openNode({ ...shared, onError() {}, ...release, consensus: cluster.member('b') });
   const { value } = await other.run('put', 'a');
-  await node.read(() => undefined);
-  await other.close();
-  cluster.remove('a');
-  await node.waitForRelease();
-  return [value, await node.read((db) => db.rows.get('a')?.isMigrated)];
+  const refusal = await node.read(() => undefined).catch(({ cause }: MemoirError) => (cause as MemoirError).code);
+  return { value, refusal };
 }
 
 function runOnBareMachine(): string {
@@ -75,5 +72,7 @@ function runOnBareMachine(): string {
   }
 }
 
-const outcomes = [fold(), await runServed(), ...(await runAndMigrate()), purely('a function', isLate), isLate()];
-console.log(JSON.stringify({ outcomes, bare: runOnBareMachine(), warnings: [...new Set(warnings)] }));
+const early = [fold(), await runServed()];
+const { value, refusal } = await runAndMigrate();
+const outcomes = [...early, value, purely('a function', isLate), isLate()];
+console.log(JSON.stringify({ outcomes, refusal, bare: runOnBareMachine(), warnings: [...new Set(warnings)] }));
