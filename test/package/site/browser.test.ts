@@ -60,8 +60,8 @@ it('finds topics in the manual, and names in the reference', async () => {
   };
   await expectFound('delete personal data', 3, /^\/docs\/history\/erasure\.html/);
   await expectFound('firstWhere', 3, /^\/reference\/memoir\/interfaces\/Store\.html#firstwhere$/);
-  await expectFound('full text search', 1, /^\/docs\/recipes\/search\.html/);
-  await expectFound('backup', 1, /^\/docs\/(?!adr)/);
+  await expectFound('full text search', 1, /^\/examples\/recipes\/search\.html/);
+  await expectFound('backup', 1, /^\/(docs|examples\/recipes)\//);
   await expectFound('OffsetCompacted', 1, /^\/docs\/reference\/errors\.html#row-offsetcompacted$/);
   await page.keyboard.press('Enter');
   await expect.poll(() => page.locator('#row-offsetcompacted').count(), { timeout: WAIT_MS }).toBe(1);
