@@ -37,7 +37,7 @@ export async function writeContainer(
   for (const row of rows) {
     try {
       // A row that was read with the program's codecs can have keys for undefined fields. The copy lacks them.
-      write(copyPlain(row, 'RowInvalid') as Row, data);
+      write(copyPlain(row, 'RowInvalid'), data);
     } catch (error) {
       throw error instanceof ValueError ? refusal(table, row, error) : error;
     }

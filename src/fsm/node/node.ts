@@ -214,7 +214,7 @@ export class Node implements AsyncDisposable {
   #hasComparedRefused(): () => boolean {
     const host = this.#host;
     let hasEnded = false;
-    void Promise.allSettled([host.opened.parts.scrub.waitForRefused()]).then(() => {
+    void Promise.allSettled([host.opened.parts.scrub.waitForRefused()]).finally(() => {
       hasEnded = true;
       host.changed.notify();
     });

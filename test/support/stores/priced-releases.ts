@@ -5,9 +5,9 @@ import * as z from 'zod';
 const Price = z.object({ id: z.string(), amount: z.int(), note: z.string().optional() });
 export type Price = z.infer<typeof Price>;
 
-const tables = { prices: table(Price, { primaryKey: 'id' }) };
+const tablesOf = (version: number) => ({ prices: table(Price, { primaryKey: 'id', version }) });
 const migrate = { prices: { 2: (row: Price) => ({ ...row, amount: row.amount * 100 }) } };
 
 /** Release 1 has amounts in euros, and release 2 migrates them to cents. */
 export const openPrices = (dir: string, release: number) =>
-  openStore({ tables, log: fileLog({ dir }), ...(release === 2 && { migrate }) });
+  openStore({ tables: tablesOf(release), log: fileLog({ dir }), ...(release === 2 && { migrate }) });
