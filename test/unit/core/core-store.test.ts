@@ -15,8 +15,8 @@ const DECLARING = {
   limits: table(Task, { primaryKey: 'id', limits: { rows: 1 } }),
 };
 
-it('exports the same objects as memoir, except for createStore', () => {
-  const { createStore: _, ...shared } = core;
+it('exports the same objects as memoir, except for createStore and compareKeys', () => {
+  const { createStore: _, compareKeys: _compare, ...shared } = core;
   for (const [name, value] of Object.entries(shared)) expect(value, name).toBe(Reflect.get(full, name));
 });
 
