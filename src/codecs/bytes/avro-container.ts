@@ -142,7 +142,7 @@ interface RawHead {
   readonly isChanged: boolean;
 }
 
-/** Recognises memoir's own header by its metadata, even if the first four bytes are damaged. */
+/** Recognises a header that memoir wrote by its metadata, even if the first four bytes are damaged. */
 function rawHead(reader: ByteReader): RawHead {
   const from = reader.at;
   const isMagic = readMagic(reader);

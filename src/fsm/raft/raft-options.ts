@@ -93,7 +93,7 @@ export function raftdOptionsOf(options: RaftOptions): string {
   check(isAdvertisable(advertise), 'advertise', 'a host:port that others can reach', advertise);
   check(Array.isArray(join) && join.every(isAddress), 'join', 'an array of host:port', join);
   if (tls === undefined && !insecure && !LOOPBACK.test(address)) {
-    const message = `hashicorpRaft: whoever connects to ${address} could write to the log: set tls, or insecure: true`;
+    const message = `hashicorpRaft: anyone could write to the log through ${address}: set tls, or insecure: true`;
     throw new MemoirError('OptionInvalid', message, { path: 'tls' });
   }
   const bootstrap = foundersOf(options, advertise);

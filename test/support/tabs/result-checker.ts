@@ -13,7 +13,7 @@ import { cardAfter, type Card } from './board.js';
 import type { MadeCommand } from './made-command.js';
 import type { Server } from './server.js';
 import type { Emission, Tab } from './tab.js';
-import type { Possible, View } from './views.js';
+import { ALL_CARDS, type Possible, type View } from './views.js';
 
 /** Whether a command shows on a state that lacks it. `if held`: unless the tab lacks its card. */
 type Rule = 'must' | 'if held' | 'may' | 'must not';
@@ -44,7 +44,8 @@ export class ResultChecker {
     // Results and the status are emitted one after the other, so a rule that has changed holds only after the task.
     const during: Rules = new Map([...this.#rules].map(([one, rule]) => [one, weaker(before.get(one) ?? 'may', rule)]));
     for (const emission of emissions) if (results.get(emission.view) !== emission) this.#explain(emission, during);
-    for (const result of results.values()) this.#explain(result, this.#rules);
+    const holdsAll = results.get(ALL_CARDS)?.isLoading === false;
+    for (const result of results.values()) this.#explain(result, this.#rules, holdsAll);
   }
 
   #ruleFor({ label, tab, outcome, confirmedAt = Infinity }: MadeCommand, waiting: ReadonlyMap<string, boolean>): Rule {
@@ -58,10 +59,11 @@ export class ResultChecker {
     return isOwn || this.#known.has(label) ? 'if held' : 'may';
   }
 
-  #explain({ view, value, isLoading }: Emission, rules: Rules): void {
+  #explain({ view, value, isLoading }: Emission, rules: Rules, holdsAll = false): void {
     if (isLoading) return;
     const { journal } = this.#server;
-    const explains = (index: number): boolean => view.allows(value as never, this.#possible(view, index, rules));
+    const explains = (index: number): boolean =>
+      view.allows(value as never, { ...this.#possible(view, index, rules), holdsAll });
     let index = this.#oldest;
     while (index < journal.length && !explains(index)) index++;
     if (index === journal.length) {
@@ -76,7 +78,7 @@ export class ResultChecker {
       if (!this.#known.has(label)) this.#known.set(label, false);
   }
 
-  #possible(view: View, index: number, rules: Rules): Possible {
+  #possible(view: View, index: number, rules: Rules): Omit<Possible, 'holdsAll'> {
     const { cards } = this.#server.journal[index]!;
     const held = view.held(cards);
     const unsure = new Set(cards.filter((card) => !held.includes(card)).map(({ id }) => id));

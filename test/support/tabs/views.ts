@@ -13,6 +13,8 @@ export interface Possible {
   readonly versions: ReadonlyMap<string, readonly (Card | undefined)[]>;
   /** False if the state includes all commands. */
   readonly lacksCommands: boolean;
+  /** True if the tab is known to hold every card, because it shows the list of all cards. */
+  readonly holdsAll: boolean;
 }
 
 export interface View {
@@ -112,15 +114,18 @@ const totals: View = {
   held: () => [],
   cardsIn: () => [],
   // A tab that holds all cards computes the totals itself, with its user's commands. Another tab shows the server's.
-  allows({ count, ranks }: { readonly count: number; readonly ranks: number | null }, { cards, versions }) {
+  allows({ count, ranks }: { readonly count: number; readonly ranks: number | null }, possible) {
     if ((ranks === null) !== (count === 0)) return false;
-    const ofServer = cards.map((card) => [card]);
-    return [ofServer, [...versions.values()]].some((choices) => canAddUpTo(choices, count, ranks ?? 0));
+    if (canAddUpTo([...possible.versions.values()], count, ranks ?? 0)) return true;
+    const ofServer = possible.cards.map((card) => [card]);
+    return !possible.holdsAll && canAddUpTo(ofServer, count, ranks ?? 0);
   },
 };
 
+export const ALL_CARDS = cardList(undefined);
+
 export const VIEWS: readonly View[] = [
-  cardList(undefined),
+  ALL_CARDS,
   cardList('todo'),
   cardList('doing'),
   cardList(undefined, 2),
