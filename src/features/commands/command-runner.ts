@@ -99,7 +99,8 @@ export class CommandRunner {
       const stops = [startTimer(timeoutMs, abort), onAbort(signal, abort)];
       try {
         const executed = await unlessAborted(executeCall(host, execution), deadline, () => endedEarly(progress));
-        return { offset: executed.offset, result: executed.result, failure: progress.failure };
+        const { offset, result, appended } = executed;
+        return { offset, result, appended, failure: progress.failure };
       } finally {
         for (const stop of stops) stop();
       }
@@ -162,11 +163,11 @@ export class CommandRunner {
 }
 
 /** @throws the `Rejection` of a call that was refused */
-export function resultOfCall({ offset, result, failure }: Ended): CommandResult<unknown> {
+export function resultOfCall({ offset, result, appended, failure }: Ended): CommandResult<unknown> {
   const { kind, value, refusal } = result;
   // A reused id belongs to another command, so its refusal is no earlier outcome.
   const mark = kind === 'repeated' && refusal?.reason !== 'IdReused' ? { repeated: true as const } : undefined;
-  if (refusal === undefined) return { value, offset, ...mark };
+  if (refusal === undefined) return { value, offset, ...(mark ?? (appended === false && { appended })) };
   const { code, data, userMessage, reason } = refusal;
   // The command may have been accepted, which a Rejection would deny.
   if (reason === 'ResultDeleted')

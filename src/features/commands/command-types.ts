@@ -234,8 +234,10 @@ export interface CommandRunOptions {
 /** What a command has returned. */
 export interface CommandResult<A> {
   readonly value: A;
-  /** The offset of its batch, or the store's head if it has written nothing. */
+  /** The offset of its batch, or the store's head if the call has written nothing or is `repeated`. */
   readonly offset: number;
+  /** Set if the command has run and written nothing. `undo` then does nothing for this result. */
+  readonly appended?: false;
   /** Set if an earlier call with the same `id` has run the command. The `value` is from then. */
   readonly repeated?: true;
 }

@@ -21,6 +21,7 @@ type Body = (tx: Transaction<Tables>) => CallResult;
 export interface Executed {
   readonly offset: number;
   readonly result: CallResult;
+  readonly appended?: false | undefined;
 }
 
 export interface CallStore {

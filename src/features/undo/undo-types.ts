@@ -19,14 +19,14 @@ export interface UndoRange {
   readonly actor: string | number;
 }
 
-/** What `undo` needs of the result of a transaction. A batch fits, too. */
-export interface UndoableResult {
+/** What `undo` needs of the result of a transaction, which has `changes`, or of a command. A batch fits, too. */
+export type UndoableResult = {
   readonly offset: number;
-  readonly changes: readonly unknown[];
   readonly appended?: false | undefined;
+  readonly repeated?: true | undefined;
   /** An object with a lineage is a `Position`. */
   readonly lineage?: undefined;
-}
+} & ({ readonly changes: readonly unknown[] } | { readonly value: unknown });
 
 export type UndoTarget = UndoableResult | number | Position | UndoRange;
 
@@ -81,13 +81,13 @@ export interface UndoMethod<S extends Tables, E extends Events, IsAsync extends 
    *
    * If the transaction has changed nothing, the undo does nothing either, and its result has `appended: false`.
    *
-   * @param result what `transact`, `transactAsync` or `undo` has returned, or a batch of this store
+   * @param result what `transact`, `transactAsync`, `run` or `undo` has returned, or a batch of this store
    * @param options `meta`, `id` and `expect` as for `transact`, and `compensate`; see {@link UndoOptions}
    * @returns the new batch, whose `meta.undoes` is the offset of the undone batch; a promise if `transact` returns one
    * @throws `Conflict` with the `rows` that have changed since, or if an upgrade wrote or has since read them;
    *   `UniqueViolation` if a key has been taken since; `OffsetCompacted`, `OffsetInFuture`; `OptionInvalid` if the
-   *   batch has events and `compensate` is missing; `LineageChanged` if this log has a batch with another time or id
-   *   at the result's offset; and the errors of `transact`
+   *   batch has events and `compensate` is missing, or for the result of a repeated command; `LineageChanged` if this
+   *   log has a batch with another time or id at the result's offset; and the errors of `transact`
    */
   undo<A = undefined>(
     result: UndoableResult,

@@ -43,6 +43,7 @@ interface Target {
 /** Implements `undo`. */
 export function undo(parts: UndoParts, writer: StoreWriter, subject: UndoTarget | ChosenBatch, given: object): unknown {
   const options = checkUndoOptions(given, isRange(subject));
+  if (isResult(subject)) refuseRepeatedCommand(subject);
   if ((subject as Partial<UndoableResult> | null)?.appended === false) return undoNothing(parts, options);
   const point = isResult(subject) ? subject.offset : subject;
   const run = (target: Target): unknown => {
@@ -57,18 +58,25 @@ export function undo(parts: UndoParts, writer: StoreWriter, subject: UndoTarget 
 
 function isResult(target: unknown): target is UndoableResult {
   if (typeof target !== 'object' || target === null) return false;
-  return 'changes' in target && (target as Partial<Position>).lineage === undefined;
+  return ('changes' in target || 'value' in target) && (target as Partial<Position>).lineage === undefined;
+}
+
+/** A repeated transaction returns its first batch, but an id of a command remembers only the outcome. */
+function refuseRepeatedCommand(result: UndoableResult): void {
+  if (result.repeated !== true || 'changes' in result) return;
+  const message =
+    'this is the result of a repeated command, so its offset is not that of the batch to undo: find that batch in ' +
+    'the history of a row that the command has changed, and pass its offset';
+  throw new MemoirError('OptionInvalid', message);
 }
 
 /** A result has no lineage. Its time and id tell it from the batch that a fork or another log has at that offset. */
-function checkedAgainst(
-  { offset, changes, at, id }: UndoableResult & Partial<Pick<AnyBatch, 'at' | 'id'>>,
-  target: Target,
-): Target {
+function checkedAgainst(result: UndoableResult & Partial<Pick<AnyBatch, 'at' | 'id'>>, target: Target): Target {
+  const { offset, at, id } = result;
   const batches = (): readonly BatchToUndo[] => {
     const found = target.batches();
     const { batch } = found[0]!;
-    if (at === undefined && changes.length === 0)
+    if (at === undefined && 'changes' in result && result.changes.length === 0)
       throw new MemoirError('OptionInvalid', 'undo needs the whole result, to know whether it has appended a batch');
     if ((at ?? batch.at) === batch.at && (id ?? batch.id) === batch.id) return found;
     const message = `the result is not that of batch ${offset} of this log: it comes from a fork or another log`;

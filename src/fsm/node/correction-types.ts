@@ -28,7 +28,7 @@ export interface CorrectionMethods<S extends Tables, E extends EventSchemas> {
     target: number | Position | UndoRange,
     options?: OnNode<UndoOptions<S, E, A>>,
   ): Promise<Appended<S, A, E>>;
-  /** Undoes a batch of `node.store`, or an earlier correction by its result. Does nothing for an unchanged result. */
+  /** Undoes a command or a correction by its result, or a batch. Does nothing for an unchanged result. */
   undo<A = undefined>(
     result: UndoableResult,
     options?: OnNode<UndoOptions<S, E, A>>,

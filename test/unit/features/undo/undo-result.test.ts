@@ -1,7 +1,10 @@
 import * as t from 'io-ts';
 import { describe, expect, expectTypeOf, it } from 'vitest';
 
+import { commandOn, sessionTables } from '../../../../src/entries/commands.js';
+import { openNode } from '../../../../src/entries/fsm.js';
 import { createStore, openStore, table, type DurableStore, type Undone } from '../../../../src/entries/index.js';
+import { localCluster } from '../../../../src/tools/testing/local-cluster.js';
 import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 
 const tables = { notes: table(t.strict({ id: t.string, text: t.string }), { primaryKey: 'id' }) };
@@ -75,4 +78,33 @@ it('keeps the types of the other forms', () => {
   expectTypeOf(store.undo({ ...store.batch(2), lineage: store.lineage })).toEqualTypeOf<Undone<typeof tables>>();
   expectTypeOf<Parameters<typeof store.undo>[0]>().toExtend<number | { readonly lineage: string }>();
   expect(store.now().notes.size).toBe(1);
+});
+
+const put = commandOn(tables)(t.string, (tx, id) => void tx.notes.put({ id, text: '' }));
+const definitions = { tables: { ...tables, ...sessionTables() }, commands: { put } };
+
+describe.each([
+  ['a store', () => openStore({ ...definitions, log: new MemoryMedium().plan() })],
+  ['a node', () => openNode({ ...definitions, consensus: localCluster().member('a') })],
+])('undo of the result of a command on %s', (_, open) => {
+  type Runner = Awaited<ReturnType<typeof openNode<typeof definitions.tables, typeof definitions.commands>>>;
+  const idsOf = (runner: Runner) => runner.read((db) => Array.from(db.notes.scan(), ({ id }) => id));
+
+  it('takes back that command', async () => {
+    await using runner = (await open()) as Runner;
+    const first = await runner.run('put', 'ada', { id: 'request' });
+    await runner.run('put', 'bo');
+    await runner.undo(first);
+    expect(await idsOf(runner)).toEqual(['bo']);
+  });
+
+  it('keeps the batch of another caller if the command has written nothing, or was repeated', async () => {
+    await using runner = (await open()) as Runner;
+    await runner.run('put', 'ada', { id: 'request' });
+    await runner.run('put', 'bo');
+    const repeated = await runner.run('put', 'ada', { id: 'request' });
+    await expect(async () => runner.undo(repeated)).rejects.toThrow('the result of a repeated command');
+    await runner.undo(await runner.run('put', 'ada'));
+    expect(await idsOf(runner)).toEqual(['ada', 'bo']);
+  });
 });
