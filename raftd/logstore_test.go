@@ -93,6 +93,7 @@ func TestDeletingRemovesTheBytesFromTablesAndJournals(t *testing.T) {
 	large := bytes.Repeat([]byte("kept"), requestBytesMax/4)
 	check(s.StoreLog(&raft.Log{Index: 400, Data: large})) // after a gap
 	check(s.SetUint64(keyTerm, 7))
+	addSnapshot(s, 399)
 	check(s.deleteUpTo(200))
 	if paths := filesWith(o.Dir, secret); len(paths) > 0 {
 		t.Errorf("%v still have a deleted entry", paths)

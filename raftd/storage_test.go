@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 )
 
@@ -45,6 +47,52 @@ func TestDeletesUnfinishedSnapshots(t *testing.T) {
 	start(t, o)
 	if _, err := os.Stat(unfinished); err == nil {
 		t.Error("it is still there")
+	}
+}
+
+func addSnapshot(s *storage, index uint64) *raft.SnapshotMeta {
+	_, transport := raft.NewInmemTransport("")
+	sink := must(s.Create(raft.SnapshotVersionMax, index, 1, raft.Configuration{}, 0, transport))
+	must(sink.Write([]byte("state")))
+	check(sink.Close())
+	return must(s.List())[0]
+}
+
+func TestRefusesToStartWithoutTheSnapshotThatHasReplacedEntries(t *testing.T) {
+	compact := func(upTo uint64) func(*storage) {
+		return func(s *storage) {
+			check(s.StoreLogs(request(0, 0, 0, 1, 1, 1, 1).Entries))
+			addSnapshot(s, 1)
+			addSnapshot(s, 4)
+			check(s.deleteEntries(upTo))
+		}
+	}
+	for name, one := range map[string]struct {
+		write     func(*storage)
+		isRefused bool
+	}{
+		"an empty log":                  {compact(4), true},
+		"a shortened log":               {compact(2), true},
+		"an installed snapshot":         {func(s *storage) { check(s.trimFor(addSnapshot(s, 4))) }, true},
+		"a log after an older snapshot": {compact(1), false},
+	} {
+		for _, file := range []string{"meta.json", "state.bin"} {
+			o := optionsOf(t, 100)
+			s := openTestStorage(o)
+			one.write(s)
+			check(s.close())
+			s = openTestStorage(o) // the intact folder opens
+			newest := must(s.List())[0].ID
+			check(s.close())
+			check(os.Truncate(filepath.Join(o.Dir, snapshotsName, newest, file), 3))
+			s, err := openStorage(vfs.Default, o, hclog.NewNullLogger())
+			if err == nil {
+				check(s.close())
+			}
+			if known, _ := err.(failure); (known.code == damaged) != one.isRefused {
+				t.Errorf("with %s and a damaged %s, got %v", name, file, err)
+			}
+		}
 	}
 }
 
