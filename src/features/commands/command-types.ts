@@ -76,8 +76,7 @@ export interface CommandOptions<I, C = Codec> {
    * The current version of the input; 1 by default.
    *
    * Raise the version when you add a field to the input. Otherwise, during a deploy, a server with the old release
-   * rejects a new client's command with `UnknownField`. With a higher version, the client retries the command instead
-   * of failing.
+   * rejects a plain HTTP request that has the field with `UnknownField`, as if the input were wrong.
    */
   readonly version?: number;
   /**

@@ -30,6 +30,8 @@ export interface LastBatch {
   readonly command: string;
   /** The least index that it may have. */
   readonly indexMin: number;
+  /** How many indexes it skips after the last one of the copied history. */
+  readonly skipped?: number;
   readonly sequences?: BatchSequences;
   /** True deletes all earlier batches. */
   readonly dropsHistory?: boolean;
@@ -48,13 +50,13 @@ export function openEditableCopy(settings: FullSettings, plan: LogPlan, copy: Fo
       },
       history: historySource(copy, log, () => Promise.resolve()),
       erase: (row, options, mirrors) => eraseRow(parts, writer.erasureLog!, row, options, mirrors),
-      async finish({ command, indexMin, sequences, dropsHistory }) {
+      async finish({ command, indexMin, skipped = 0, sequences, dropsHistory }) {
         if (dropsHistory === true && parts.rebuilds.needsWholeLog) {
           const message = "a projection is yet to be built from the backup's history: keep that history";
           throw new MemoirError('OptionInvalid', message, { path: 'keepHistory' });
         }
         const offset = parts.log.head + 1;
-        const base = Math.max(indexBaseIn(parts.metadata), indexMin - offset);
+        const base = Math.max(indexBaseIn(parts.metadata) + skipped, indexMin - offset);
         const all = { ...sequences, ...indexBaseSequences(base, offset) };
         await writer.commit(() => appendInternal(parts, { sequences: all }, { command }));
         await writer.saveSnapshot();

@@ -30,8 +30,6 @@ export interface Replacement<A> {
   readonly last: Omit<LastBatch, 'indexMin'>;
   /** The positions that the cluster's subscriptions have in the source, if they change. */
   readonly positions?: () => readonly ConsumerPosition[];
-  /** How many indexes are skipped. */
-  readonly skipped?: number;
 }
 
 /** Runs work on a copy, and removes the copy afterwards. */
@@ -73,14 +71,14 @@ export async function replaceHistory<A>(
   replacement: Replacement<A>,
   deadline: Abort,
 ): Promise<{ readonly edited: A; readonly index: number }> {
-  const { notDone, lineage = host.log.lineage, edit, last, skipped = 0 } = replacement;
+  const { notDone, lineage = host.log.lineage, edit, last } = replacement;
   const isErasure = replacement.lineage === undefined;
   const check = checkFor(host, leadership, notDone, deadline);
   const id = host.runtime.randomId();
   try {
     const { head, content, ...result } = await withCopy(host, replacement, check, async (copy) => {
       const edited = await edit(copy);
-      const index = await copy.finish({ ...last, indexMin: host.appliedIndex + 1 + skipped });
+      const index = await copy.finish({ ...last, indexMin: host.appliedIndex + 1 });
       leadership.offer = { id, lineage, head: copy.head, history: copy.history };
       host.announce();
       const isPrepared = (): boolean => {
@@ -158,8 +156,8 @@ export function checkAllRun(members: readonly ReportedMember[], notDone: string)
     throw refused(`${notDone}, because every member must be running: start or remove ${absent.join(', ')}`);
 }
 
-/** How many indexes a recovery skips: more than the survivor can lack, so that fencing tokens still grow. */
-const RECOVERY_GAP = 2 ** 32;
+/** More indexes than a survivor or a backup can lack. Skipping them keeps fencing tokens growing. */
+export const RECOVERY_GAP = 2 ** 32;
 
 /** Continues the history under a new lineage: readers may have seen later batches, which the survivor lacks. */
 export async function renewLineage(host: NodeHost, leadership: Leadership): Promise<void> {
@@ -168,9 +166,8 @@ export async function renewLineage(host: NodeHost, leadership: Leadership): Prom
     notDone: 'the cluster has not got its new lineage',
     lineage: lineageAfterCrash(lineage, host.runtime.randomId()),
     edit: () => Promise.resolve(),
-    last: { command: 'memoir.recover', sequences: recoverySequences(lineage, head) },
+    last: { command: 'memoir.recover', sequences: recoverySequences(lineage, head), skipped: RECOVERY_GAP },
     positions: () => Array.from(host.positions.records.values(), (one) => checkedPosition(one, host.log)),
-    skipped: RECOVERY_GAP,
   };
   await replaceHistory(host, leadership, replacement, leadership.ended);
 }

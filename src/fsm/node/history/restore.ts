@@ -2,7 +2,7 @@ import { lineageOfCopy, MemoirError, type Abort, type LogPlan } from '../../../c
 import { checkedPosition, nodeFolderOf, readSnapshot, type ReadableLog } from '../../../store/facade.js';
 import { readAll } from '../../replicated-fsm.js';
 import type { NodeHost } from '../node-host.js';
-import { replaceHistory } from './replace-history.js';
+import { RECOVERY_GAP, replaceHistory } from './replace-history.js';
 
 export type Backup = Uint8Array | AsyncIterable<Uint8Array> | LogPlan;
 
@@ -30,6 +30,8 @@ export async function restoreOnMembers(
     const whole = folder ?? (await logOfSnapshot(host, backup as Exclude<Backup, LogPlan>));
     const stored = folder && (await nodeFolderOf(backup as LogPlan).readPositions(folder.lineage));
     const listed = stored?.filter(({ name }) => host.positions.names.includes(name));
+    // Another cluster may have issued indexes after the backup, and this one does not know how many.
+    const isOwn = [host.log.lineage, ...host.state.earlier].includes(whole.lineage);
     const replacement = {
       // A snapshot has no positions, so an operator has to move the present ones.
       positions: () =>
@@ -39,7 +41,7 @@ export async function restoreOnMembers(
       lineage: lineageOfCopy(host.runtime.randomId()),
       source: keepHistory === false ? await fromNewestSnapshot(whole) : whole,
       edit: () => Promise.resolve(),
-      last: { command: 'memoir.restore', dropsHistory: keepHistory === false },
+      last: { command: 'memoir.restore', dropsHistory: keepHistory === false, skipped: isOwn ? 0 : RECOVERY_GAP },
     };
     await leadership.pause(() => replaceHistory(host, leadership, replacement, deadline), deadline);
   } catch (error) {

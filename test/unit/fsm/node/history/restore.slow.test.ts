@@ -65,6 +65,19 @@ describe('the restore of a folder', () => {
     expect(errors.filter(({ holder }) => holder !== 'local')).toMatchObject([{ reason: 'CopyOutdated' }]);
   });
 
+  it('gives a new cluster higher indexes than the old one has issued after the backup', async () => {
+    const old = testCluster({ hasFolders: true });
+    const [n1, , n3] = await old.openThree();
+    await n3.run('add', job('a'));
+    await n3.close();
+    const issued = await Promise.all(Array.from({ length: 20 }, (_, i) => n1.run('add', job(`later ${i}`))));
+
+    const [leader] = await testCluster({ hasFolders: true }).openThree();
+    await leader.restore(fileLog({ dir: join(old.root, 'n3') }));
+    const { index } = await leader.run('add', job('z'));
+    expect(index).toBeGreaterThan(Math.max(...issued.map((one) => one.index)));
+  });
+
   it('keeps the history if the leader changes right after the switch', async () => {
     const { cluster, openThree, root, errors } = testCluster({ hasFolders: true });
     const [n1, n2, n3] = await openThree();
