@@ -30,8 +30,6 @@ export async function restoreOnMembers(
     const whole = folder ?? (await logOfSnapshot(host, backup as Exclude<Backup, LogPlan>));
     const stored = folder && (await nodeFolderOf(backup as LogPlan).readPositions(folder.lineage));
     const listed = stored?.filter(({ name }) => host.positions.names.includes(name));
-    // Another cluster may have issued indexes after the backup, and this one does not know how many.
-    const isOwn = [host.log.lineage, ...host.state.earlier].includes(whole.lineage);
     const replacement = {
       // A snapshot has no positions, so an operator has to move the present ones.
       positions: () =>
@@ -41,7 +39,8 @@ export async function restoreOnMembers(
       lineage: lineageOfCopy(host.runtime.randomId()),
       source: keepHistory === false ? await fromNewestSnapshot(whole) : whole,
       edit: () => Promise.resolve(),
-      last: { command: 'memoir.restore', dropsHistory: keepHistory === false, skipped: isOwn ? 0 : RECOVERY_GAP },
+      // The backup may be of another cluster, and this one does not know how many indexes that has issued since.
+      last: { command: 'memoir.restore', dropsHistory: keepHistory === false, skipped: RECOVERY_GAP },
     };
     await leadership.pause(() => replaceHistory(host, leadership, replacement, deadline), deadline);
   } catch (error) {

@@ -184,7 +184,7 @@ describe('a restore', () => {
     const { nodes, backup, snapshot } = await withBackup();
     await (kind === 'a snapshot' ? nodes[0].restore(snapshot) : nodes[0].restore(backup, { keepHistory: false }));
     for (const node of nodes) expect([await node.read(countOf('x')), node.store.retainedFrom]).toEqual([3, 4]);
-    expect(await nodes[2].run('count', 'x')).toMatchObject({ value: 4, index: 12 });
+    expect(await nodes[2].run('count', 'x')).toMatchObject({ value: 4, index: 2 ** 32 + 5 });
   });
 
   it('moves a single store into a new cluster, with its ids', async () => {

@@ -173,8 +173,13 @@ describe('a single store', () => {
     await expect.poll(async () => (await hashesOf(n1, n2, again)).size, PATIENT).toBe(1);
     const unexpected = errors.filter(({ message }) => !/the effect mail waits|"broker" does not get/.test(message));
     if (!keepHistory) return expect(unexpected).toEqual([]);
-    expect([await sizeAt(again, 5), again.offsetOf(5), again.indexOf(5), unexpected]).toEqual([1, 5, 5, []]);
-    await again.deleteHistory(5);
+    expect([await sizeAt(again, 5), again.offsetOf(2 ** 32 + 5), again.indexOf(5), unexpected]).toEqual([
+      1,
+      5,
+      2 ** 32 + 5,
+      [],
+    ]);
+    await again.deleteHistory(again.indexOf(5));
     expect(n1.store.retainedFrom).toBe(6);
   });
 
