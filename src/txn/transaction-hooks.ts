@@ -95,6 +95,8 @@ export interface BodyWrites {
 /** What folds need of a body that reads the projections of its own events. */
 export interface FoldingBody<Tx> {
   readonly events: readonly AnyEvent[] | undefined;
+  /** True if the batch gets its offset, time and id only when it commits. */
+  readonly isProvisional?: boolean;
   /** Runs folds whose writes the body can read, but that do not become part of its batch. */
   foldEarly(fold: (tx: Tx) => void): void;
   /** A table for those folds to write. */

@@ -62,7 +62,7 @@ export class ChangedFolds {
       if (offset === undefined && first > 0)
         offset = (yield* compareRetainedInputs(parts, stored, definition, pacer, first)).get(name);
       if (offset === undefined) parts.differingRows.confirm(name);
-      else parts.differingRows.add(name, offset);
+      else parts.differingRows.addAtOpening(name, offset);
     }
   }
 

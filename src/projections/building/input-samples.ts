@@ -17,8 +17,7 @@ interface Counter {
 export class InputSamples {
   /** True if the last batch with input was a sample. */
   isSample = false;
-  /** The number of inputs so far. */
-  inputs = 0;
+  #hasInput = false;
   readonly #events: ReadonlyMap<string, Counter>;
   readonly #sources: ReadonlyMap<string, Counter>;
 
@@ -29,16 +28,15 @@ export class InputSamples {
 
   /** Returns false if the batch has no input. */
   add({ changes, events }: AnyBatch): boolean {
-    const before = this.inputs;
-    this.isSample = false;
+    this.isSample = this.#hasInput = false;
     for (let i = 0; i < events.length; i++) this.#count(this.#events.get(events[i]!.type));
     for (let i = 0; i < changes.length; i++) this.#count(this.#sources.get(changes[i]!.table));
-    return this.inputs > before;
+    return this.#hasInput;
   }
 
   #count(counter: Counter | undefined): void {
     if (counter === undefined) return;
-    this.inputs++;
+    this.#hasInput = true;
     if (++counter.inputs <= FIRST_INPUTS || counter.inputs % EVERY === 0) this.isSample = true;
   }
 }

@@ -1,6 +1,7 @@
 // What a store does when its folds give other rows than the log has recorded. The tables of the projection, and those
 // of the projections that depend on it, cannot be read until it is rebuilt, or the scrub finds its rows equal.
-// Transactions go on folding, so the first one with input records the batch that differs for later processes.
+// Transactions go on folding, so the first one with input records the batch that differs for later processes. If that
+// would spoil rows that no rebuild can restore, and undoing the change would still help, the transaction is refused.
 // See src/projections/README.md#changed-folds.
 
 import type { StoreParts } from '../../core/store-parts.js';
@@ -17,7 +18,7 @@ import type { ProjectionDefinition } from '../definition/projection.js';
 import type { Projector } from '../projector.js';
 import type { RefusedReads } from './refused-reads.js';
 
-type Parts = Pick<StoreParts, 'log' | 'transactions' | 'metadata'> & {
+type Parts = Pick<StoreParts, 'log' | 'retained' | 'transactions' | 'metadata'> & {
   readonly settings: { readonly machine?: unknown; readonly isReadOnly: boolean; readonly isForTool: boolean };
 };
 
@@ -31,6 +32,8 @@ export class DifferingRows {
   readonly #projector: Projector | undefined;
   /** By projection: the newest batch that is known to differ. */
   readonly #found = new Map<string, number>();
+  /** Those that differed when the store opened, so that this process has not yet folded into their rows. */
+  readonly #untouched = new Set<string>();
   /** The projections whose earlier batches differ although their rows are right, until a batch has recorded that. */
   readonly #acquitted = new Set<string>();
   /** The projections that this process has compared without a finding. */
@@ -60,6 +63,12 @@ export class DifferingRows {
     if (earlier === undefined) this.#updateReads();
   }
 
+  /** As `add`, before the first transaction of this process. */
+  addAtOpening(projection: string, offset: number): void {
+    this.#untouched.add(projection);
+    this.add(projection, offset);
+  }
+
   /** Call if the log agrees with the folds of this process, which may then withdraw the finding of another one. */
   confirm(projection: string): void {
     this.#compared.add(projection);
@@ -69,6 +78,7 @@ export class DifferingRows {
   acquit(projection: string, offset: number): void {
     if ((this.#found.get(projection) ?? Infinity) > offset) return;
     this.#found.delete(projection);
+    this.#untouched.delete(projection);
     this.#compared.add(projection);
     this.#acquitted.add(projection);
     this.#updateReads();
@@ -78,6 +88,7 @@ export class DifferingRows {
   clear(): void {
     this.#acquitted.clear();
     this.#compared.clear();
+    this.#untouched.clear();
     if (this.#found.size === 0) return;
     this.#found.clear();
     this.#updateReads();
@@ -116,13 +127,23 @@ export class DifferingRows {
     const isRebuild = isRebuildOf(tx, name);
     const differing = keepRows || isRebuild ? undefined : this.#found.get(name);
     if (differing !== undefined) {
-      if (!isMixed && hasWrittenInput(tx, definition)) tx.setSequence(mixed, differing);
-      return;
+      if (isMixed || !hasWrittenInput(tx, definition)) return;
+      const isIrreparable = definition.from === 'log' && this.#parts.retained.retainedFrom > 1;
+      if (isIrreparable && this.#untouched.has(name) && !tx.isErasure) throw wouldMixRows(name, differing);
+      return tx.setSequence(mixed, differing);
     }
     if (keepRows) tx.setSequence(origin, ORIGINS.keptOnPurpose);
     else if (isKept || isAcquitted) tx.recordSequence(origin, ORIGINS.oneFold);
     if (isMixed && (keepRows || isRebuild || this.#compared.has(name))) tx.setSequence(mixed, 0);
   }
+}
+
+function wouldMixRows(projection: string, offset: number): MemoirError {
+  const message =
+    `the transaction has input for the projection ${projection}, whose folds give other rows than the log has, as ` +
+    `batch ${offset} has shown. Without the first batches of the log, no rebuild could separate the results of the ` +
+    `two folds again. Undo the change of the folds. ${KEEP_ROWS}`;
+  return new MemoirError('ProjectionStale', message, { reason: 'FoldChanged', projection, offset });
 }
 
 function isRebuildOf({ meta, changedSequences }: OpenTransaction, projection: string): boolean {

@@ -3,12 +3,10 @@
 
 import type { Steps } from '../../platform/async/steps.js';
 import type { MemoirError } from '../../platform/errors.js';
-import { isFoldError } from '../building/fold-retry.js';
 import type { Upstream } from '../chains/upstream.js';
 import type { LastingRun } from '../definition/pipeline-contract.js';
 import type { Check } from './check-input.js';
 import { compareProjection, reproducesUpstream, type Comparison } from './compare-projection.js';
-import { failBatch } from './state-search.js';
 
 /** As `compareProjection`, but hidden state makes the store refuse reads. */
 export function* compareAndSearch(check: Check): Steps<Comparison & { readonly hasHiddenState: boolean }> {
@@ -27,10 +25,7 @@ export function* compareAndSearch(check: Check): Steps<Comparison & { readonly h
     Object.assign(newest, { lasting, upstream });
   };
   try {
-    const searching = { ...check, search: { isExhaustive: false, onFound }, onSearched };
-    const isQuick = definition.pipeline !== undefined && definition.from === 'log' && !wasRecorded;
-    const comparison =
-      (isQuick ? yield* compareLasting(searching) : undefined) ?? (yield* compareProjection(searching));
+    const comparison = yield* compareProjection({ ...check, search: { isExhaustive: false, onFound }, onSearched });
     if (hasHiddenState || comparison.skipped !== undefined) return { ...comparison, hasHiddenState };
     if (wasRecorded && log.floor === 1) hiddenStates.acquit(definition);
     // Correct operators may cache rows, so all that they have read must equal the store's.
@@ -40,20 +35,5 @@ export function* compareAndSearch(check: Check): Steps<Comparison & { readonly h
     return { ...comparison, hasHiddenState };
   } finally {
     newest.lasting?.run.unsubscribe();
-  }
-}
-
-/**
- * Folds a pipeline with one subscription. The stored rows come from many, so no state has shown in them if they are
- * equal. Returns undefined otherwise, since only a search of each batch can tell hidden state from a changed fold.
- */
-function* compareLasting(check: Check): Steps<Comparison | undefined> {
-  try {
-    const search = { isExhaustive: false, onFound: failBatch };
-    const found = yield* compareProjection({ ...check, search, isLasting: true });
-    return found.differences.length === 0 ? found : undefined;
-  } catch (error) {
-    if (isFoldError(error)) return undefined;
-    throw error;
   }
 }

@@ -163,7 +163,7 @@ describe.each(
 });
 
 describe('a body that reads its own events', () => {
-  it('gets the random numbers that the batch gets', () => {
+  it('gets the random numbers that the batch gets, or none if those are not known yet', async () => {
     const store = create(
       projection({
         name: 'levels',
@@ -174,6 +174,10 @@ describe('a body that reads its own events', () => {
     );
     const { result } = store.transact((tx) => ['a', 'b', 'c'].map((sku) => (move(tx, sku, 0), tx.levels.get(sku))));
     expect([...store.now().levels.scan()]).toEqual(result);
+    const reading = store.transactAsync((tx) => Promise.resolve((move(tx, 'a', 0), tx.levels.get('a'))));
+    await expect(reading).rejects.toThrow('only when it commits');
+    await store.transactAsync((tx) => Promise.resolve(move(tx, 'd', tx.levels.size)));
+    expect(store.now().levels.size).toBe(4);
   });
 
   it('counts each row once against the limits', () => {

@@ -68,10 +68,14 @@ class Life {
       else expect(level).toBe(release.factor * this.#quantity);
       return typeof level === 'number';
     };
-    check();
+    const mayRefuseInput = !check() && !this.#hasWholeLog;
     for (let left = random.between(0, 3); left > 0; left--) {
       const type = release.restocks && random.bool(0.4) ? 'Restocked' : 'Received';
-      await store.transact((tx) => tx.emit(type, { sku: 'a', qty: 1 }));
+      const [written] = await Promise.allSettled([store.transact((tx) => tx.emit(type, { sku: 'a', qty: 1 }))]);
+      if (written.status === 'rejected') {
+        expect([mayRefuseInput, written.reason]).toMatchObject([true, { reason: 'FoldChanged' }]);
+        continue;
+      }
       this.#quantity++;
       this.#hasRestocks ||= type === 'Restocked';
       this.#factors.add(release.factor);

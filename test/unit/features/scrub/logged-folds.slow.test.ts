@@ -68,14 +68,22 @@ describe.each([false, true])('a changed constant (pipeline: %s)', (isPipeline) =
     await using changed = await open({ isPipeline, factor: 2 });
     expect(() => changed.now().levels.get('a')).toThrow(/batch 2.*`keepRows: true`/);
     await expect(changed.transact((tx) => tx.levels.size)).rejects.toMatchObject({ reason: 'FoldChanged' });
+    await expect(receive(changed, 1)).rejects.toMatchObject({ reason: 'FoldChanged' });
     await changed.close();
     expect([warnings, await run({ isPipeline })]).toEqual([['FoldChanged'], 15]);
   });
 });
 
 describe('a changed fold that cannot be repaired', () => {
+  /** Receives 10 and 5, and then prevents repairs. */
+  async function beginWithoutRoom(): Promise<void> {
+    await run({}, 10, 5);
+    const hasRoom = vi.spyOn(heap, 'hasRoomFor').mockReturnValue(false);
+    onTestFinished(() => hasRoom.mockRestore());
+  }
+
   it('stays refused when the newest inputs are all its own', async () => {
-    await beginWithoutFirstBatches();
+    await beginWithoutRoom();
     await using changed = await open({ factor: 2 });
     await receive(changed, 1, 1100);
     await changed.close();
@@ -83,7 +91,7 @@ describe('a changed fold that cannot be repaired', () => {
   });
 
   it('is accepted again by the folds that agree with all batches since the difference', async () => {
-    await beginWithoutFirstBatches();
+    await beginWithoutRoom();
     await using changed = await open({ factor: 2 });
     await receive(changed, 0, 1100);
     await changed.close();
@@ -95,8 +103,8 @@ describe('a changed fold that cannot be repaired', () => {
 
   it('can be read with keepRows, and also when that option is removed later', async () => {
     await beginWithoutFirstBatches();
-    expect(await run({ factor: 2 }, 1)).toBe('FoldChanged');
-    expect(await run({ factor: 2, keepRows: true }, 1)).toBe(19);
+    expect(await run({ factor: 2 })).toBe('FoldChanged');
+    expect(await run({ factor: 2, keepRows: true }, 1, 1)).toBe(19);
     for (const level of [21, 23]) expect(await run({ factor: 2 }, 1)).toBe(level);
     expect(await run({ factor: 3 })).toBe('FoldChanged');
   });

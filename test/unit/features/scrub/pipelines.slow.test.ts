@@ -64,10 +64,10 @@ it('finds state that shows only after the inputs that the transactions have chec
   expect(await scrubbed(totalsOf(onlyAt(1100)), undefined, 1200)).toEqual(REFUSED);
 });
 
-it('verifies a correct pipeline with one subscription and one for each sample, and leaves none open', async () => {
+it('verifies a correct pipeline with one subscription and one for each batch, and leaves none open', async () => {
   const { definition, subscriptions } = counted(seeded);
   expect(await scrubbed(totalsOf(seeded), definition, 1200)).toEqual(VERIFIED);
-  expect(subscriptions).toEqual({ started: 1 + 128 + 2, open: 0 });
+  expect(subscriptions).toEqual({ started: 1 + 1200, open: 0 });
 });
 
 it('finds state across the changes of a row, in a pipeline from rows', async () => {

@@ -63,11 +63,33 @@ describe.each([300, 509, 510])('state in an operator that only input %i shows', 
     await expect(rx.lastValueFrom(sizes)).rejects.toThrow('keeps state outside its tables');
   });
 
-  it('gives the rows of RxJS in a rebuild, or refuses them', async () => {
+  it('makes the store refuse the rows of a rebuild', async () => {
     await using store = await openStore({ events, projections, log: await filledFolder(), onError: () => {} });
-    if (input === 300) expect(store.now().found.get(input)?.previous).toBe(input - 1);
-    else expect(() => store.now().found.get(input)).toThrow(expect.objectContaining({ reason: 'HiddenState' }));
+    expect(() => store.now().found.get(input)).toThrow(expect.objectContaining({ reason: 'HiddenState' }));
   });
+});
+
+it('refuses the rows of a rebuild if an operator has collected an input outside the samples', async () => {
+  const collecting = pipeline({
+    ...common,
+    pipe: ({ events: counted, saved }) =>
+      counted.pipe(
+        rx.filter(({ data }) => data.n === 300),
+        rx.takeLast(1),
+        rx.map(({ data: { n } }) => put(saved.found, { n, previous: 0 })),
+      ),
+  });
+  const options = { events, projections: [collecting], log: await filledFolder(), onError: () => {} } as const;
+  await using store = await openStore(options);
+  expect(() => store.now().found.size).toThrow(expect.objectContaining({ reason: 'HiddenState' }));
+});
+
+it('keeps the time of a transaction that a fold has kept', async () => {
+  const kept: { readonly at: number }[] = [];
+  const store = createStore({ events });
+  for (let n = 1; n <= INPUTS; n++) store.transact((tx) => tx.emit('Counted', { n }), { at: new Date(1e12 + n) });
+  using _ = await store.project(projection({ ...common, on: { Counted: (tx) => void kept.push(tx) } }));
+  expect(new Set(kept.map(({ at }) => at)).size).toBe(INPUTS);
 });
 
 describe('a row in a build', () => {
