@@ -63,13 +63,19 @@ export function writeErasure(tx: OpenTransaction, { table, key, fields }: Erasur
   // In `fields`, undefined is the way to remove a field. And an erasure must not have to wait for a migration.
   tx.rules = NO_WRITE_RULES;
   if (fields === undefined) tx.writer(table.name).delete(key);
-  else tx.writer(table.name).update(key, fields);
+  else if (tx.writer(table.name).has(key)) tx.writer(table.name).update(key, fields);
+  else throw missingRow(table.name);
   for (const patch of named) {
     const writer = tx.writer(patch.table);
     const row = writer.get(patch.key);
     if (row !== undefined && patch.where!.every(([field, value]) => equalPlain(row[field], value)))
       writer.update(patch.key, Object.fromEntries(patch.fields!.map(([field, value]) => [field, value])));
   }
+}
+
+function missingRow(table: string): MemoirError {
+  const message = `${table} has no such row. If it was deleted, its history remains: erase it without \`fields\``;
+  return new MemoirError('RowNotFound', message, { table });
 }
 
 /** The changes that `writeErasure` would make now. @throws the errors of `transact` */

@@ -343,6 +343,7 @@ describe('a store from which values are erased', () => {
       eraseAsAdvised(store, { table: 'customers', key: 'c9' }, { fields: { email: 'x' } }),
     ).rejects.toMatchObject({
       code: 'RowNotFound',
+      message: expect.stringContaining('erase it without `fields`'),
     });
     await expect(eraseAsAdvised(store, { table: 'contacts', key: 'c1' })).rejects.toMatchObject({
       code: 'OptionInvalid',
