@@ -6,7 +6,7 @@ import type { OpenTransaction } from '../../txn/transaction.js';
 import { withScheduledNext } from './timer-meta.js';
 import type { Timer } from './timer-types.js';
 
-/** A requested time that is further ahead than this always moves the job. */
+/** A requested time within this distance of the transaction's stands for "now", as `Date.now()` does. */
 const NOW_MS = 60_000;
 
 type Scheduled = Pick<Timer, 'at' | 'type' | 'repeat' | 'meta'>;
@@ -36,13 +36,17 @@ function followsLastRun({ at, repeat }: Scheduled, old: Stored, now: number): bo
   return at <= now + NOW_MS && typeof repeat === 'number' && repeat === old.repeat && at < old.at - repeat / 2;
 }
 
-/** For a requested time that would add a run. Later runs follow its intervals, with the smallest shift. */
+/**
+ * For a requested time that would add a run. A fixed time in the past moves the later runs to its intervals, with the
+ * smallest shift. "Now" moves none, because the shifts of many starts would add up to lost or extra runs.
+ */
 function withoutExtraRun<T extends Scheduled>(timer: T, old: Stored, now: number): T {
   const { repeat } = timer;
   if (repeat !== old.repeat) return timer;
   if (typeof repeat !== 'number') return { ...timer, at: old.at };
   // A run leaves at most one and a half intervals until the next. A job that waits longer has not just run.
   if (old.at - now > 1.5 * repeat) return timer;
+  if (timer.at >= now - NOW_MS) return { ...timer, at: old.at };
   const usual = old.at + repeat;
   const next = timer.at + Math.round((usual - timer.at) / repeat) * repeat;
   return { ...timer, at: old.at, meta: next === usual ? timer.meta : withScheduledNext(timer.meta, next) };

@@ -64,7 +64,8 @@ export const timers = feature({
         while (scheduledAt <= old.at + repeat / 2) scheduledAt += repeat;
         while (scheduledAt > old.at + 1.5 * repeat) scheduledAt -= repeat;
         const isRunning = old.at - draft.at <= 1.5 * repeat;
-        return draft.setTimer(timer.key, isRunning ? { ...timer, at: old.at, scheduledAt } : timer);
+        const shift = timer.at < draft.at - MINUTE && { scheduledAt };
+        return draft.setTimer(timer.key, isRunning ? { ...timer, at: old.at, ...shift } : timer);
       }
       const keepsRun = isOverdue && timer.repeat !== undefined && timer.at > draft.at;
       draft.setTimer(timer.key, keepsRun ? { ...timer, at: old.at, scheduledAt: timer.at } : timer);

@@ -133,8 +133,10 @@ describe('a repeating timer that is scheduled again for a past time', () => {
   });
 
   it('runs once a day with `tx.at`, however often the program starts', async () => {
-    const everyHour = Array.from({ length: 63 }, (_, i) => 9 + i);
-    expect(await runsOf(everyHour, (at) => ({ at, repeat: DAY }))).toEqual([9, 33, 57]);
+    for (const hours of [1, 13, 35]) {
+      const starts = Array.from({ length: 63 }, (_, i) => 9 + i * hours);
+      expect(await runsOf(starts, (at) => ({ at, repeat: DAY }))).toEqual([9, 33, 57]);
+    }
   });
 
   it('moves to an earlier time that is more than a minute away', async () => {
@@ -143,7 +145,7 @@ describe('a repeating timer that is scheduled again for a past time', () => {
   });
 
   it('adds no run for a time shortly after each start', async () => {
-    expect(await runsOf([9, 11, 13], (now) => ({ at: now + 60_000, repeat: DAY }))).toEqual([10, 34, 62]);
+    expect(await runsOf([9, 11, 13], (now) => ({ at: now + 60_000, repeat: DAY }))).toEqual([10, 34, 58]);
   });
 
   it.each([
