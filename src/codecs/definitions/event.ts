@@ -80,13 +80,7 @@ const compiled = new WeakMap<object, EventDefinition>();
  * Defines an event type with options for reading older logs, or with personal fields. If it needs neither, pass its
  * codec alone to `events` instead. In definitions that a page shares, import it from `memoir/core`, as `table`.
  *
- * A migration step cannot change the type of an event. To split the type `Moved` into `Received` and `Picked`, keep
- * `Moved` for the stored events, and emit the two new types from then on.
- *
- * If you roll back after the split, the older release finds `Received` and `Picked` events, which it does not define.
- * It skips those events, and `decideOn` fails on any event stream that contains one. So deploy twice. The first release
- * handles all three types wherever it reads events, but still emits `Moved`. The second release emits the new types,
- * and can safely be rolled back to the first.
+ * A migration step cannot change the type of an event. docs/operate/deploy.md says how to split a type in two.
  *
  * @param codec an io-ts codec or a Standard Schema of an object, as for the rows of a table
  * @param options former names, defaults for older data, migration steps and personal fields; see {@link EventOptions}

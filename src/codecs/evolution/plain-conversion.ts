@@ -53,10 +53,11 @@ function rename(object: Record<string, unknown>, from: string, to: string): void
 
 type Visit = (owner: Record<string, unknown>, name: string) => void;
 
-/** Visits the objects that can have the last field of a path. Lists are not a part of a path. */
+/** Visits the objects that can have the last field of a path. A path omits lists, and may omit an Option's `value`. */
 function forEachOwner(data: unknown, path: readonly string[], visit: Visit): void {
   if (Array.isArray(data)) for (const item of data) forEachOwner(item, path, visit);
-  if (!isPlainObject(data)) return;
-  if (path.length === 1) visit(data, path[0]!);
+  if (!isPlainObject(data) || data['_tag'] === 'None') return;
+  if (data['_tag'] === 'Some' && 'value' in data && path[0] !== 'value') forEachOwner(data['value'], path, visit);
+  else if (path.length === 1) visit(data, path[0]!);
   else forEachOwner(getOwn(data, path[0]!), path.slice(1), visit);
 }

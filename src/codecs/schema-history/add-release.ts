@@ -2,7 +2,7 @@ import { MemoirError } from '../../platform/errors.js';
 import { schemaText, type RowSchema, type StoreSchema } from '../schema/store-schema.js';
 import { stillAwaited } from './awaited-handlers.js';
 import { digestOf, schemaDigest } from './digests.js';
-import { dropNames, isSpent, renewRetired } from './drop-names.js';
+import { dropNames, isSpent, refuseDropsInValues, renewRetired } from './drop-names.js';
 import { decodedDefaultsOf, defaultText, notesOf } from './field-notes.js';
 import { ReleaseRecorder, storedShape, type Definition, type Definitions } from './release-recorder.js';
 import { emptyHistory, type Release, type SchemaHistory, type SchemaRecord } from './schema-history.js';
@@ -104,6 +104,7 @@ function withRelease(before: SchemaHistory, definitions: Definitions, isIncomple
     return activated(history, definitions)!;
   }
   if (known === undefined) {
+    if (drop !== 'all') refuseDropsInValues(drop, parts);
     dropNames(drop === 'all' ? drop : drop.filter((path) => !isSpent(before, path)), parts);
     renewRetired(parts);
   }

@@ -1,3 +1,4 @@
+import { invalidDefinition } from '../../platform/errors.js';
 import { findIdentity, findNamed, hasName, type Identity, type Kind, type SchemaHistory } from './schema-history.js';
 
 /** The option `drop`: paths of tables, event types and fields, or all tables and fields of tables. */
@@ -62,6 +63,20 @@ export function dropNames(drop: Drop, parts: DropParts): void {
   for (const path of drop.filter((name) => !WORK_NAME.test(name))) {
     const isFound = [dropPath(path, tables, parts), dropPath(path, events, parts)].includes(true);
     if (!isFound && parts.isIncomplete) dropUnseen(path, parts);
+  }
+}
+
+/** Fields inside plain data have no identities, so dropping one would delete nothing. @throws `DefinitionInvalid` */
+export function refuseDropsInValues(paths: readonly string[], { history, defined }: DropParts): void {
+  const roots = new Set<Identity>([...history.tables, ...history.events]);
+  const isValue = (one: Identity): boolean => defined.has(one) && !roots.has(one) && (one.fields ?? []).length === 0;
+  for (const path of paths) {
+    if (identitiesNamed(history, [path]).length > 0) continue;
+    const owners = Array.from(path.matchAll(/\./g), ({ index }) => path.slice(0, index));
+    const owner = owners.find((one) => identitiesNamed(history, [one]).some(isValue));
+    if (owner === undefined) continue;
+    const advice = `memoir cannot see fields inside ${owner}. Remove the values with a \`migrate\` step instead`;
+    throw invalidDefinition('drop', `cannot delete ${path}, because ${advice}`);
   }
 }
 

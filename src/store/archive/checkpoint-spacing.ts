@@ -34,8 +34,8 @@ export function bytesBetween(from: number, to: number, { bytesFrom }: LogSizes):
 }
 
 /**
- * Selects the snapshots to delete, so that the rest take at most a quarter of the log's size before packing. The snapshot
- * that the log starts from is always kept.
+ * Selects the snapshots to delete, so that the rest take at most a quarter of the log's size before packing. The
+ * snapshot that the log starts from is always kept.
  *
  * @param snapshots oldest first
  */

@@ -217,6 +217,25 @@ describe.each([false, true])('defaults and aliases in a list (snapshot: %s)', (s
     expect(itemsIn(await run(second, all))).toEqual(items);
   });
 
+  it.each(['item', 'item.value'])('apply inside an Option, with the path %s', async (path) => {
+    const { run } = releaseFolder(savesSnapshots);
+    const inner = { [`${path}.price`]: { aliases: ['cost'] }, [`${path}.tax`]: { default: 7 } };
+    const rows = [O.some({ cost: 1 }), O.none].map((item, i) => ({ id: `${i}`, item }));
+    await run(parts({ item: optionFromNullable(Old) }), put('parts', ...rows));
+    const found = await run(parts({ item: optionFromNullable(New) }, { fields: inner }), all);
+    expect(found.map((row) => row['item'])).toEqual([O.some({ price: 1, tax: 7 }), O.none]);
+  });
+
+  it('cannot be dropped inside a custom codec, unlike those of a list', async () => {
+    const dropFrom = async (list: (item: t.Mixed) => t.Mixed) => {
+      const { run } = releaseFolder(savesSnapshots);
+      await run(parts({ items: list(New) }), put('parts', { id: 'a', items: [{ price: 1, tax: 7 }] }));
+      return run({ ...parts({ items: list(t.strict({ price: t.number })) }), drop: ['parts.items.tax'] }, all);
+    };
+    await expect(dropFrom(nonEmptyArray)).rejects.toThrow('cannot see fields inside parts.items');
+    expect(itemsIn(await dropFrom(t.array))).toEqual([{ price: 1 }]);
+  });
+
   it('apply to the argument of a later step', async () => {
     const { run } = releaseFolder(savesSnapshots);
     await run(parts({ items: nonEmptyArray(Old) }), put('parts', { id: 'a', items: [{ cost: 1 }] }));
