@@ -52,11 +52,12 @@ export function scanStep<S, A>(
     const isSeed = last.seedOf !== undefined && (state === undefined || identity.restore(state) === seed);
     if (isSeed && equalPlain(seed, copy)) value = accumulator(seed, input, last.index ?? unknownIndex);
     // An object that the accumulator returns in two calls, and has from neither argument, is a constant of the program.
+    // The second call gets a copy of its own, since `value` may share parts of the first, which it would modify again.
     const isEqual = typeof value === 'object' && !objects.includes(value) && equalPlain(copy, value);
     if (
       isEqual &&
       !traverse(input).objects.has(value as object) &&
-      accumulator(copy, input, last.index ?? unknownIndex) === value
+      accumulator(arranged(last, seed, []) as S, input, last.index ?? unknownIndex) === value
     )
       identity.addRead([value]);
     const index = last.index === undefined ? undefined : last.index + 1;

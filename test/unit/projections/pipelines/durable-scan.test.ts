@@ -67,6 +67,16 @@ it.each<[string, Accumulator, () => unknown]>([
     () => '',
   ],
   [
+    'a shallow copy of a state whose list it has modified',
+    (state: { pages: string[] }, page) => (state.pages.push(page), { ...state }),
+    () => ({ pages: [] }),
+  ],
+  [
+    'a shallow copy of a list whose item it has modified',
+    (state: [{ n: number }]) => (state[0].n++, [...state]),
+    () => [{ n: 0 }],
+  ],
+  [
     'an object that the state holds twice',
     (state: { pages: Record<string, { n: number }>; first?: object }, page) => {
       (state.pages[`at ${page}`] ??= { n: 0 }).n++;
