@@ -12,8 +12,11 @@ const CACHED_LENGTH_MIN = 128;
 /** The cache is emptied when it has received this many characters, so that it keeps few texts alive. */
 const CACHE_LENGTH_MAX = 2 ** 21;
 
-/** Recent copies by `fingerprintOf`, so that rows and events that are given the same long text still share it. */
-const copies = /* @__PURE__ */ new Map<number, string>();
+/**
+ * Recent copies by `fingerprintOf`, so that rows and events that are given the same long text still share it. The
+ * reference is weak, so that no erased text outlives the next full garbage collection.
+ */
+let cache: WeakRef<Map<number, string>> | undefined;
 let cacheLength = 0;
 
 /** Returns an equal string that keeps no larger one alive. */
@@ -31,11 +34,13 @@ function copyOf(text: string): string {
 
 function sharedCopyOf(text: string): string {
   const fingerprint = fingerprintOf(text);
-  const known = copies.get(fingerprint);
+  let copies = cache?.deref();
+  const known = copies?.get(fingerprint);
   if (known === text) return known;
-  if (cacheLength > CACHE_LENGTH_MAX) {
-    copies.clear();
+  if (copies === undefined || cacheLength > CACHE_LENGTH_MAX) {
+    copies?.clear();
     cacheLength = 0;
+    cache = new WeakRef((copies ??= new Map()));
   }
   cacheLength += text.length;
   const copy = copyOf(text);

@@ -79,7 +79,8 @@ export interface UndoMethod<S extends Tables, E extends Events, IsAsync extends 
    * batch. Projections are updated by their folds, as in any transaction. Sequences are not rolled back, and the
    * transaction id of the undone batch stays in use.
    *
-   * If the transaction has changed nothing, the undo does nothing either, and its result has `appended: false`.
+   * If the transaction has changed nothing, the undo does nothing either, and its result has `appended: false`. The
+   * result of `run` names its batch only by the offset, so pass none from another store, or from before a restore.
    *
    * @param result what `transact`, `transactAsync`, `run` or `undo` has returned, or a batch of this store
    * @param options `meta`, `id` and `expect` as for `transact`, and `compensate`; see {@link UndoOptions}

@@ -278,7 +278,7 @@ export interface ClusterNode<
    * update. Without `waitForSubscribers`, a subscriber that lags loses its events.
    *
    * @throws (rejects) `WaitAborted`, on timeout, naming the members that are not done. They finish later.
-   *   `OutcomeUnknown` if this node halts meanwhile.
+   *   `OutcomeUnknown` if this node halts meanwhile. `OffsetInvalid` for an index from before a restore or recovery.
    */
   deleteHistory(before: number, options?: DeleteHistoryOptions): Promise<void>;
   /**

@@ -26,6 +26,10 @@ export async function deleteOnMembers(host: NodeHost, given: number, waitsForSub
     throw new MemoirError('OffsetInvalid', `the index must be from 0 to ${appliedIndex}, got ${show(given)}`);
   const index = Math.min(given, appliedIndex);
   const last = index - host.openStore().indexBase;
+  if (last < 0 && index > 0) {
+    const problem = `the index ${index} is from before a restore, a recovery or an upgrade, which changed the indexes`;
+    throw new MemoirError('OffsetInvalid', `${NOT_DONE}, because ${problem}. Pass node.indexOf(offset)`);
+  }
   if (last < 1) return;
   if (waitsForSubscribers) await whenRead(host, index, last, deadline);
   await insist(host, deadline, NOT_DONE, 'delete-history', { lineage: state.lineage, index, offset: last + 1 });

@@ -179,6 +179,7 @@ describe('a single store', () => {
       2 ** 32 + 5,
       [],
     ]);
+    await expect(again.deleteHistory(5)).rejects.toThrow('from before a restore');
     await again.deleteHistory(again.indexOf(5));
     expect(n1.store.retainedFrom).toBe(6);
   });
