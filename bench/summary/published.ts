@@ -59,11 +59,21 @@ export function merged(kept: Summary | undefined, part: Summary, isSameProduct =
     if (isSameRun) origins.delete(name);
     else origins.set(name, { made, machine, versions, commit });
   }
-  return {
+  return withoutReplacedRun(part, {
     ...kept,
     versions: isSameRun ? { ...kept.versions, ...versions } : kept.versions,
     steal: Math.max(kept.steal, part.steal),
     groups: { ...kept.groups, ...part.groups },
     origins: Object.fromEntries(origins),
-  };
+  });
+}
+
+/** Once no group is left of the first run, the newest run takes its place. */
+function withoutReplacedRun({ made, machine, commit }: Origin, summary: Summary): Summary {
+  const origins = Object.entries(summary.origins ?? {});
+  if (origins.length < Object.keys(summary.groups).length) return summary;
+  const isNewest = ([, origin]: (typeof origins)[number]): boolean => origin.made === made;
+  const versions = Object.fromEntries(origins.filter(isNewest).flatMap(([, one]) => Object.entries(one.versions)));
+  const others = Object.fromEntries(origins.filter((one) => !isNewest(one)));
+  return { ...summary, made, machine, commit, versions, origins: others };
 }

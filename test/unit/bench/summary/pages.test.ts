@@ -135,4 +135,16 @@ describe('publishing', () => {
     const elsewhere = { ...later, machine: { ...later.machine, cores: 4 } };
     expect(sectionsOf(merged(run(), elsewhere, () => true))['commits']).toContain('4 × Z80');
   });
+
+  it('no longer names the first run when all of its groups are replaced', () => {
+    const later = (memoir: string, made: string, groups: object) => ({
+      ...run(groups),
+      made,
+      commit: memoir,
+      versions: { node: '20.1.0', memoir },
+    });
+    const second = merged(run({ commits, live: [] }), later('2.0.0', '2026-02-01', { live: [] }), () => false);
+    const third = merged(second, later('3.0.0', '2026-03-01', { commits }), () => false);
+    expect([third.versions['memoir'], Object.keys(third.origins!)]).toEqual(['3.0.0', ['live']]);
+  });
 });
