@@ -125,15 +125,16 @@ describe('publishing', () => {
 
   it('states the origin of groups that were measured on other sources or another machine', () => {
     const later = { ...run({ commits }), commit: 'ba9876543210', versions: { node: '20.1.0', memoir: '2.0.0' } };
-    const summary = merged(run(), later, () => false);
+    const first = run({ live: [] });
+    const summary = merged(first, later, () => false);
     expect(sectionsOf(summary)['commits']).toContain('Measured separately, on 2026-01-02, 2 × Z80');
     expect(sectionsOf(summary)['machine']).toMatch(/; memoir 2\.0\.0, [^;]* \(commits\)\.$/);
-    const ofOtherGroup = merged(run(), { ...later, groups: { other: [] } }, () => false);
+    const ofOtherGroup = merged(first, { ...later, groups: { other: [] } }, () => false);
     expect(sectionsOf(ofOtherGroup)['machine']).toBe(sectionsOf(run())['machine']);
     expect(summary.versions).toEqual(run().versions);
     expect(merged(summary, later, () => true).origins).toEqual({});
     const elsewhere = { ...later, machine: { ...later.machine, cores: 4 } };
-    expect(sectionsOf(merged(run(), elsewhere, () => true))['commits']).toContain('4 × Z80');
+    expect(sectionsOf(merged(first, elsewhere, () => true))['commits']).toContain('4 × Z80');
   });
 
   it('no longer names the first run when all of its groups are replaced', () => {
