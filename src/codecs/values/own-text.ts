@@ -40,6 +40,7 @@ function sharedCopyOf(text: string): string {
   if (copies === undefined || cacheLength > CACHE_LENGTH_MAX) {
     copies?.clear();
     cacheLength = 0;
+    // oxlint-disable-next-line no-restricted-globals -- no result depends on whether the cache is still there
     cache = new WeakRef((copies ??= new Map()));
   }
   cacheLength += text.length;

@@ -30,6 +30,7 @@ export class Forwarder {
 
   /** Resolves with the error `LogRefused` if the call has certainly not run. */
   forward(encoded: EncodedCall, deadline: Abort): Promise<Forwarded> {
+    if (deadline.aborted) return Promise.resolve(notRun('the call has timed out, or was aborted'));
     const number = ++this.#count;
     // The answers that have no batch return together, so a call that waits for a rebuild would hold up the others.
     const isAlone = encoded.call.user === NODE_USER && this.#host.opened.parts.rebuilds.hasStale;

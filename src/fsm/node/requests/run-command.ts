@@ -47,7 +47,6 @@ async function forward(host: NodeHost, encoded: EncodedCall, deadline: Abort): P
   // A node that is catching up may yet get a snapshot in place of the entry with the answer.
   if (!host.freshness.hasStarted || !host.folder.isCurrent)
     await host.reads.catchUp(deadline, 'the command was not run');
-  if (deadline.aborted) throw noLeader('the command was not run', NO_LEADER);
   const answer = await host.forwarder.forward(encoded, deadline);
   if ('error' in answer) throw receivedError(answer.error);
   // The caller may read `node.store` next. The outcome is known by now, so a timeout or a halt does not change it.

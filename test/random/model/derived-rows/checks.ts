@@ -94,9 +94,14 @@ export class Checks {
     this.#checkErrors(reader);
   }
 
-  /** A fold may throw on the rows of another fold, as `max` does for a value that it has never added. */
+  /**
+   * A fold may throw on the rows of another fold, as `max` does for a value that it has never added. Without the first
+   * batches, a changed fold gets no input.
+   */
   checkRefusal(writer: Process, error: unknown): void {
-    if (!(error instanceof MemoirError && error.code === 'ProjectionFailed')) throw error;
+    if (!(error instanceof MemoirError)) throw error;
+    const keepsRowsApart = error.reason === 'FoldChanged' && writer.store.retainedFrom > 1;
+    if (error.code !== 'ProjectionFailed' && !keepsRowsApart) throw error;
     if (!this.#mayBeWrong(writer, error.projection as Name))
       this.faults.push({ kind: 'unexpected error', text: error.message });
   }

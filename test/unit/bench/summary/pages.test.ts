@@ -125,7 +125,7 @@ describe('publishing', () => {
 
   it('states the origin of groups that were measured on other sources or another machine', () => {
     const later = { ...run({ commits }), commit: 'ba9876543210', versions: { node: '20.1.0', memoir: '2.0.0' } };
-    const first = run({ live: [] });
+    const first = run({ earlier: [] });
     const summary = merged(first, later, () => false);
     expect(sectionsOf(summary)['commits']).toContain('Measured separately, on 2026-01-02, 2 × Z80');
     expect(sectionsOf(summary)['machine']).toMatch(/; memoir 2\.0\.0, [^;]* \(commits\)\.$/);

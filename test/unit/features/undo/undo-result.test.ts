@@ -103,7 +103,7 @@ describe.each([
     await runner.run('put', 'ada', { id: 'request' });
     await runner.run('put', 'bo');
     const repeated = await runner.run('put', 'ada', { id: 'request' });
-    await expect(async () => runner.undo(repeated)).rejects.toThrow('the result of a repeated command');
+    await expect(runner.undo(repeated)).rejects.toThrow('the result of a repeated command');
     await runner.undo(await runner.run('put', 'ada'));
     expect(await idsOf(runner)).toEqual(['ada', 'bo']);
   });
