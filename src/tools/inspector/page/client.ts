@@ -6,6 +6,12 @@ export type RequestValues = Readonly<Record<string, string | number | boolean | 
 /** The time after which a load that got no answer is tried again, in ms. */
 const RETRY_MS = 2000;
 
+/** The time after which the page says that it is loading, in ms. On a stalled network, no error comes for minutes. */
+const SLOW_MS = 500;
+
+/** The loaders whose tasks are slow. */
+const slow = new Set<Newest>();
+
 /** The network or the program is down. */
 export class NoAnswer extends Error {
   override readonly message = 'The program does not answer.';
@@ -53,6 +59,8 @@ export class Newest {
   #refresh: Task | undefined;
   #isRunning = false;
   #retry: ReturnType<typeof setTimeout> | undefined;
+  /** Set until the user has what they have asked for. */
+  #slowness: ReturnType<typeof setTimeout> | undefined;
   readonly #onError: (error: unknown) => void;
 
   constructor(onError: (error: unknown) => void) {
@@ -62,6 +70,7 @@ export class Newest {
   /** For what the user has asked for. It makes the running task stale. */
   run(task: Task): void {
     this.#next = task;
+    this.#slowness ??= setTimeout(() => this.#showSlow(true), SLOW_MS);
     if (!this.#isRunning) void this.#runAll();
   }
 
@@ -87,8 +96,21 @@ export class Newest {
       else this.#next = undefined;
       await this.#attempt(task, isStale);
       if (isRefresh && isStale()) this.#refresh ??= task;
+      if (!isStale()) this.#endSlowness();
     }
     this.#isRunning = false;
+  }
+
+  #endSlowness(): void {
+    clearTimeout(this.#slowness);
+    this.#slowness = undefined;
+    if (slow.has(this)) this.#showSlow(false);
+  }
+
+  #showSlow(isSlow: boolean): void {
+    if (isSlow) slow.add(this);
+    else slow.delete(this);
+    document.body.classList.toggle('loading', slow.size > 0);
   }
 
   async #attempt(task: Task, isStale: () => boolean): Promise<void> {

@@ -647,6 +647,36 @@ describe('a live list that is sorted newest first', () => {
     },
   );
 
+  it('keeps the open batch in place in the log, and offers the newer ones', async () => {
+    const { page, add } = await openNewestFirst('reverse=true');
+    await goTo(page, 'view=log&batch=2');
+    const line = page.locator('li[aria-current=true]');
+    await line.waitFor();
+    const box = await line.boundingBox();
+    add('u1');
+    await page.getByRole('button', { name: 'Newer batches' }).waitFor();
+    expect(await line.boundingBox()).toEqual(box);
+  });
+
+  it('shows all rows again when the filter is emptied, while the box still has the focus', async () => {
+    const { page } = await openNewestFirst('reverse=true');
+    await goTo(page, 'reverse=true&where=id = t0007');
+    await expect.poll(() => firstCell(page)).toBe('t0007');
+    await page.getByRole('searchbox').first().fill('');
+    await expect.poll(() => firstCell(page)).toBe('t0249');
+  });
+
+  it('says that it is loading while the network gives no answer', async () => {
+    const { page } = await openNewestFirst('reverse=true');
+    const held: Route[] = [];
+    await page.route('**/rows?*', (route) => void held.push(route));
+    await goTo(page, 'reverse=true&at=1');
+    await page.locator('body.loading').waitFor();
+    await page.unroute('**/rows?*');
+    await page.locator('body:not(.loading)').waitFor();
+    expect(held).not.toEqual([]);
+  });
+
   it('keeps the open row in place, also when another is opened, and follows again when it is closed', async () => {
     const { page, store, add } = await openNewestFirst('reverse=true');
     await rowOf(page, 't0245').click();

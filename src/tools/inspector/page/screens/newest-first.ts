@@ -1,6 +1,6 @@
 import { Newest, type RequestValues } from '../client.js';
 import { button, formatNumber, h } from '../dom.js';
-import { draw, fill, isInUse, keyed } from '../draw.js';
+import { draw, fill, hasSelectedText, isInUse, keyed } from '../draw.js';
 import type { Part, Screen } from '../screen.js';
 
 const LIMIT = 100;
@@ -82,7 +82,9 @@ export class NewestFirst<Item extends { readonly offset: number }> implements Pa
       const { offset } = this.#screen;
       const { items, next } = await this.#search(isStale, { after: this.#top });
       if (isStale()) return;
-      if (next === undefined && this.#followed < FOLLOWED_MAX) {
+      if (items.length > 0 && this.#hasSelection) this.#newer.hidden = false;
+      else if (next === undefined && this.#followed < FOLLOWED_MAX) {
+        this.#newer.hidden = true;
         this.#list.prepend(...this.#lines(items));
         if (items.length > 0) this.#showEnd();
         this.#followed += items.length;
@@ -90,6 +92,11 @@ export class NewestFirst<Item extends { readonly offset: number }> implements Pa
       } else if (this.#scroller.scrollTop === 0 && !isInUse(this.#list)) await this.#start(isStale);
       else this.#newer.hidden = false;
     });
+  }
+
+  /** New lines would push the open batch, or the selected text, down. */
+  get #hasSelection(): boolean {
+    return this.#list.querySelector('[aria-current=true]') !== null || hasSelectedText(this.#list);
   }
 
   close(): void {

@@ -66,7 +66,11 @@ export class TableView implements Part {
       follow: (to) => openRow(screen, to),
     });
     this.#filter.onchange = () => screen.go({ where: this.#filter.value.trim() });
-    this.#filter.oninput = () => (this.#first.disabled = this.#filter.value.trim() === '');
+    this.#filter.oninput = () => {
+      this.#first.disabled = this.#filter.value.trim() === '';
+      // The button that clears a search box causes no `change` event.
+      if (this.#filter.value === '' && screen.place.where !== '') screen.go({ where: '' });
+    };
     this.#first.onclick = () => this.#search.run((isStale) => this.#findFirst(isStale));
     this.showSchema();
     this.#first.hidden = this.#chart.toggle.hidden = table === undefined;
@@ -245,7 +249,7 @@ export class TableView implements Part {
       if (isStale() || where !== this.#screen.place.where) return;
       if (hasGaps) note = ' The search has left out the moments at which this projection was not up to date.';
       if (found !== undefined) {
-        this.#screen.go({ at: found });
+        this.#screen.go({ at: found, pages: '' });
         if (note !== '') this.#screen.tell(`Found at batch ${formatNumber(found)}.${note}`);
         return;
       }
