@@ -82,12 +82,13 @@ it('keeps the types of the other forms', () => {
 
 const put = commandOn(tables)(t.string, (tx, id) => void tx.notes.put({ id, text: '' }));
 const definitions = { tables: { ...tables, ...sessionTables() }, commands: { put } };
+const openMember = () => openNode({ ...definitions, consensus: localCluster().member('a') });
 
 describe.each([
   ['a store', () => openStore({ ...definitions, log: new MemoryMedium().plan() })],
-  ['a node', () => openNode({ ...definitions, consensus: localCluster().member('a') })],
+  ['a node', openMember],
 ])('undo of the result of a command on %s', (_, open) => {
-  type Runner = Awaited<ReturnType<typeof openNode<typeof definitions.tables, typeof definitions.commands>>>;
+  type Runner = Awaited<ReturnType<typeof openMember>>;
   const idsOf = (runner: Runner) => runner.read((db) => Array.from(db.notes.scan(), ({ id }) => id));
 
   it('takes back that command', async () => {
