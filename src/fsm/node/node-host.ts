@@ -127,6 +127,11 @@ export class NodeHost {
     return this.closed.aborted;
   }
 
+  /** True from the moment that `close` refuses new calls. */
+  get isClosing(): boolean {
+    return this.#isClosing;
+  }
+
   get isRunning(): boolean {
     return !this.isClosed && this.halted === undefined;
   }

@@ -17,7 +17,7 @@ export interface Report {
   };
   readonly clock: number;
   readonly hasLogRelease: boolean;
-  /** False while it has halted, lacks batches, or cannot read the data. */
+  /** False while it closes, has halted, lacks batches, or cannot read the data. */
   readonly canLead: boolean;
   /** The id of the offer that it has answered, and why it has not stored that history, if so. */
   readonly answered?: { readonly id: string; readonly problem?: string } | undefined;

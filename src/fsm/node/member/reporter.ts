@@ -51,7 +51,7 @@ export class Reporter {
       status: { ...host.ownStatus(), erasedBefore, deletedBefore, consumers: host.positions.localOffsets() },
       clock: host.runtime.clock(),
       hasLogRelease: host.hasLogRelease,
-      canLead: store !== undefined && host.isRunning && host.folder.isCurrent,
+      canLead: store !== undefined && host.isRunning && !host.isClosing && host.folder.isCurrent,
       answered: this.#answered,
       old: upgrade.report(),
     });
