@@ -29,9 +29,9 @@ const withStateAt = (input: number) =>
       ),
   });
 
-function filledStore() {
-  const store = createStore({ events });
-  for (let n = 1; n <= INPUTS; n++) store.transact((tx) => tx.emit('Counted', { n }));
+function filledStore(inputs = INPUTS, mode: 'development' | 'production' = 'development') {
+  const store = createStore({ events, mode });
+  for (let n = 1; n <= inputs; n++) store.transact((tx) => tx.emit('Counted', { n }));
   return store;
 }
 
@@ -67,6 +67,15 @@ describe.each([300, 509, 510])('state in an operator that only input %i shows', 
     await using store = await openStore({ events, projections, log: await filledFolder(), onError: () => {} });
     expect(() => store.now().found.get(input)).toThrow(expect.objectContaining({ reason: 'HiddenState' }));
   });
+});
+
+it.each([1100, 1527])('fails readAt and timeline in production if only input %i shows state', async (input) => {
+  const store = filledStore(1600, 'production');
+  const projections = [withStateAt(input)] as const;
+  const reading = readAt(store, 1600, (db) => db.found.size, { projections });
+  await expect(reading).rejects.toThrow('keeps state outside its tables');
+  const sizes = timeline(store, (db) => db.found.size, { projections, to: 1600 });
+  await expect(rx.lastValueFrom(sizes)).rejects.toThrow('keeps state outside its tables');
 });
 
 it('refuses the rows of a rebuild if an operator has collected an input outside the samples', async () => {
