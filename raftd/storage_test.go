@@ -89,7 +89,7 @@ func TestRefusesToStartWithoutTheSnapshotThatHasReplacedEntries(t *testing.T) {
 			if err == nil {
 				check(s.close())
 			}
-			if known, _ := err.(failure); (known.code == damaged) != one.isRefused {
+			if (codeOf(err) == damaged) != one.isRefused {
 				t.Errorf("with %s and a damaged %s, got %v", name, file, err)
 			}
 		}
