@@ -161,7 +161,8 @@ export class OpenTransaction implements WriteContext, FoldingBody<OpenTransactio
     this.id = id;
     this.meta = meta;
     this.bytes = this.changes = this.statements = 0;
-    this.#abortReason = undefined;
+    // A fold may cache what it has read by the identity of a table of `tx`, so each batch gets new ones.
+    this.#abortReason = this.#writer = this.#writers = this.#readers = undefined;
     if (this.violations.length > 0) this.violations.length = 0;
     this.isUnsampled = this.#open = true;
     return this;
