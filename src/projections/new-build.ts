@@ -15,6 +15,7 @@ import {
   tablesForRebuild,
   type StandaloneProjectionParts,
 } from './building/standalone-projection.js';
+import type { StateSearch } from './definition/pipeline-contract.js';
 import type { ProjectionDefinition } from './definition/projection.js';
 import type { ProjectionParts } from './projections-feature.js';
 
@@ -24,7 +25,10 @@ import type { ProjectionParts } from './projections-feature.js';
  */
 const ROUND_BYTES = 2 * 2 ** 20;
 
-export type BuildSettings = StandaloneProjectionParts['settings'] & { readonly filterRows: number };
+export type BuildSettings = StandaloneProjectionParts['settings'] & {
+  readonly filterRows: number;
+  readonly scrub: boolean;
+};
 
 export type Pace = Pick<OnlineBuildOptions, 'sliceMs' | 'signal' | 'wait' | 'retryPolicy'>;
 
@@ -45,6 +49,7 @@ export function emptyGroup(
   { settings, engine: stored }: { readonly settings: BuildSettings; readonly engine: Engine },
   group: readonly ProjectionDefinition[],
   withSources: boolean,
+  search?: StateSearch,
 ): StandaloneProjection {
   const tables = new Map(group.flatMap((one) => [...tablesForRebuild(one, stored, withSources)]));
   return new StandaloneProjection({
@@ -52,6 +57,7 @@ export function emptyGroup(
     definition: group[0]!,
     group,
     settings,
+    search,
   });
 }
 

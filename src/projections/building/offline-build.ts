@@ -1,5 +1,6 @@
 import type { Engine } from '../../engine/tables/engine.js';
 import { validSinceEntry } from '../../log/system-catalog/projection-dependencies.js';
+import { searchOfRebuild } from '../checks/state-search.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
 import { UntypedTableReader } from '../../engine/views/table-reader.js';
 import { tableLabel, type StateHash } from '../../codecs/values/state-hash.js';
@@ -84,7 +85,8 @@ export function* buildFromRows(
   group: RebuildGroup | undefined,
 ): Generator<undefined, StandaloneProjection> {
   for (;;) {
-    const state = emptyGroup({ engine, settings }, group?.members() ?? [definition], true);
+    const members = group?.members() ?? [definition];
+    const state = emptyGroup({ engine, settings }, members, true, searchOfRebuild(members, settings));
     try {
       for (const name of state.sources) {
         const source = engine.tables.get(name)!;
@@ -97,6 +99,8 @@ export function* buildFromRows(
       return state;
     } catch (error) {
       if (group?.leaveOutAfter(error, state.group) !== true) throw error;
+    } finally {
+      state.unsubscribe();
     }
   }
 }

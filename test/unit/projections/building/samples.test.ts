@@ -17,9 +17,10 @@ const INPUTS = 600;
 const NO_RETRY = { retry: { times: 0 } };
 
 /** Writes a row only at one input, and only if its subscription has also had the one before. */
-const withStateAt = (input: number) =>
+const withStateAt = (input: number, options = {}) =>
   pipeline({
     ...common,
+    ...options,
     pipe: ({ events: counted, saved }) =>
       counted.pipe(
         rx.map(({ data }) => data.n),
@@ -78,9 +79,10 @@ it.each([1100, 1527])('fails readAt and timeline in production if only input %i 
   await expect(rx.lastValueFrom(sizes)).rejects.toThrow('keeps state outside its tables');
 });
 
-it('refuses the rows of a rebuild if an operator has collected an input outside the samples', async () => {
-  const collecting = pipeline({
+const collecting = (options = {}) =>
+  pipeline({
     ...common,
+    ...options,
     pipe: ({ events: counted, saved }) =>
       counted.pipe(
         rx.filter(({ data }) => data.n === 300),
@@ -88,9 +90,51 @@ it('refuses the rows of a rebuild if an operator has collected an input outside 
         rx.map(({ data: { n } }) => put(saved.found, { n, previous: 0 })),
       ),
   });
-  const options = { events, projections: [collecting], log: await filledFolder(), onError: () => {} } as const;
+
+it('refuses the rows of a rebuild if an operator has collected an input outside the samples', async () => {
+  const options = { events, projections: [collecting()], log: await filledFolder(), onError: () => {} } as const;
   await using store = await openStore(options);
   expect(() => store.now().found.size).toThrow(expect.objectContaining({ reason: 'HiddenState' }));
+});
+
+describe.each([
+  ['keepRows', { keepRows: true }, {}],
+  ['scrub: false', {}, { scrub: false }],
+  ['scrub: false, in production', {}, { scrub: false, mode: 'production' }],
+] as const)('a rebuild that no scrub follows (%s)', (_, ofPipeline, ofStore) => {
+  it.each([
+    ['keeps state outside its tables', withStateAt(300, ofPipeline)],
+    ['after the last input of a batch', collecting(ofPipeline)],
+  ])('fails with "%s" for an input outside the samples', async (text, faulty) => {
+    const opening = openStore({ events, projections: [faulty], log: await filledFolder(), ...ofStore });
+    await expect(opening).rejects.toThrow(text);
+  });
+});
+
+it('ends the subscription of a pipeline after its rebuild', async () => {
+  let subscriptions = 0;
+  const counting = pipeline({
+    ...common,
+    pipe: ({ events: counted }) =>
+      counted.pipe(rx.tap({ subscribe: () => subscriptions++, finalize: () => subscriptions-- }), rx.ignoreElements()),
+  });
+  const store = await openStore({ events, projections: [counting], log: await filledFolder() });
+  await store.close();
+  expect(subscriptions).toBe(0);
+});
+
+it('gives a fold new tables for each batch, so that it can cache what it has read by their identity', async () => {
+  const tablesOfFolds = new Set<object>();
+  const sources = { prices: table(Numbered, { primaryKey: 'n' }) };
+  const store = createStore({ tables: sources, events });
+  for (let n = 1; n <= INPUTS; n++) store.transact((tx) => tx.emit('Counted', { n }));
+  const remembering = projection({
+    ...common,
+    sources,
+    on: { Counted: (tx) => void tablesOfFolds.add(tx.prices).add(tx.found) },
+  });
+  using _ = await store.project(remembering);
+  expect(tablesOfFolds.size).toBe(2 * INPUTS);
 });
 
 it('keeps the time of a transaction that a fold has kept', async () => {
