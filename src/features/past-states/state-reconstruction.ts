@@ -42,6 +42,7 @@ export class StateReconstruction implements Listener {
     this.checkpoints = new Checkpoints(parts);
     this.tables = new TableCache(parts);
     this.folds = new FoldCache(parts.retained);
+    parts.feed.add({ end: () => this.folds.clear() });
     // Without a limit of `history.batches`, all states stay in memory and checkpoints are not needed.
     if (parts.history.batches !== Infinity) parts.feed.add(this.checkpoints);
   }

@@ -57,9 +57,14 @@ export class FoldCache {
     return group;
   }
 
-  /** The cheapest state between two offsets from which to reach the second. A cursor must then be passed to `take`. */
-  nearest(group: FoldGroup, from: number, to: number): FoldCursor | FoldCheckpoint | undefined {
+  /**
+   * The cheapest state between two offsets from which to reach the second. A cursor must then be passed to `take`.
+   *
+   * @param isSearched false if the reader goes beyond `group.searchedTo`, which only one cursor can do
+   */
+  nearest(group: FoldGroup, from: number, to: number, isSearched: boolean): FoldCursor | FoldCheckpoint | undefined {
     const fits = (one: FoldCursor | FoldCheckpoint) => one.group === group && from <= one.offset && one.offset <= to;
+    if (!isSearched) return this.#idle.find((one) => one.leadsSearch && fits(one));
     const [cursor] = this.#idle.filter(fits).sort((a, b) => b.offset - a.offset);
     const checkpoint = this.#series.get(group)?.checkpoints.findLast(fits);
     if (cursor === undefined || checkpoint === undefined) return cursor ?? checkpoint;
@@ -75,10 +80,10 @@ export class FoldCache {
   add(cursor: FoldCursor): void {
     let room = CURSOR_SHARE * heap.limit;
     cursor.keepUndo(false);
-    cursor.unsubscribe();
-    if (!this.#accepts(cursor) || cursor.bytes > room) return;
-    const surplus = this.#idle.filter(({ group }) => group === cursor.group)[CURSORS_MAX - 1];
-    this.#idle = [cursor, ...this.#idle].filter((one) => one !== surplus && (room -= one.bytes) >= 0);
+    if (!this.#accepts(cursor) || cursor.bytes > room) return cursor.unsubscribe();
+    const surplus = this.#idle.filter((one) => one.group === cursor.group && !one.leadsSearch)[CURSORS_MAX - 1];
+    this.#idle = [cursor, ...this.#idle];
+    this.#keepIdle((one) => one !== surplus && (room -= one.bytes) >= 0);
   }
 
   wantsCheckpoint(cursor: FoldCursor): boolean {
@@ -111,7 +116,7 @@ export class FoldCache {
   }
 
   clear(): void {
-    this.#idle = [];
+    this.#keepIdle(() => false);
     for (const series of this.#series.values()) series.checkpoints = [];
   }
 
@@ -125,7 +130,14 @@ export class FoldCache {
 
   #remove(group: FoldGroup): void {
     this.#series.delete(group);
-    this.#idle = this.#idle.filter((cursor) => cursor.group !== group);
+    this.#keepIdle((cursor) => cursor.group !== group);
+  }
+
+  /** Only a cursor that stays, and leads the search of its group, keeps its subscriptions. */
+  #keepIdle(isKept: (cursor: FoldCursor) => boolean): void {
+    const all = this.#idle;
+    this.#idle = all.filter(isKept);
+    for (const one of all) if (!one.leadsSearch || !this.#idle.includes(one)) one.unsubscribe();
   }
 }
 

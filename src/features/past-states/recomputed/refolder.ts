@@ -102,6 +102,11 @@ export class Refolder {
     for (const projection of this.#cursors.keys()) this.#release(projection);
   }
 
+  /** Without the first batches, no search for state in operators can be complete, so any cursor may go on. */
+  get #hasWholeLog(): boolean {
+    return this.#parts.retained.retainedFrom === 1;
+  }
+
   /** The newest state from which a cursor can begin. */
   get #latestStart(): number {
     const { offset, batch } = this.#target;
@@ -119,7 +124,8 @@ export class Refolder {
   *#start(projection: ProjectionDefinition): Steps<FoldCursor> {
     const latest = this.#latestStart;
     const held = this.#cursors.get(projection);
-    if (held?.isUsable === true && held.oldest <= latest && (yield* this.#canContinue(held))) {
+    const canReach = held?.isUsable === true && (held.canReach(this.#target.offset) || !this.#hasWholeLog);
+    if (canReach && held.oldest <= latest && (yield* this.#canContinue(held))) {
       while (held.offset > latest) held.revert();
       return held;
     }
@@ -134,14 +140,14 @@ export class Refolder {
   }
 
   *#nearest(projection: ProjectionDefinition, group: FoldGroup): Steps<FoldCursor> {
-    const { retained } = this.#parts;
     const latest = this.#latestStart;
-    const isWhole = retained.retainedFrom === 1;
+    const isWhole = this.#hasWholeLog;
+    const isSearched = !isWhole || this.#target.offset <= group.searchedTo;
     const isNear =
       (isWhole && latest < SPACING_MIN) ||
-      this.#cache.nearest(group, latest - SPACING_MIN, latest) instanceof FoldCursor;
+      this.#cache.nearest(group, latest - SPACING_MIN, latest, isSearched) instanceof FoldCursor;
     if (!isNear && !this.#pacer.isSync) this.#endTurn ??= yield* this.#cache.turns.take();
-    const found = this.#cache.nearest(group, 0, latest);
+    const found = this.#cache.nearest(group, 0, latest, isSearched);
     if (found !== undefined) {
       const cursor = found instanceof FoldCursor ? this.#cache.take(found) : yield* FoldCursor.load(found, this.#pacer);
       if (isWhole || (yield* this.#canContinue(cursor))) return cursor;
