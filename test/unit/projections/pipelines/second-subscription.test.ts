@@ -181,20 +181,25 @@ describe.each(['development', 'production'] as const)('outside transactions, in 
   it.each([
     ['unseeded', unseeded, hidden(2), hidden(2)],
     ['seeded', seeded, 7, [1, 3, 7]],
-  ])('readAt and timeline fail only for state, and leave no subscription: %s', async (_, pipe, last, all) => {
-    const { definition, subscriptions } = counted(pipe);
-    const projections = [definition];
-    const read = readAt(filled().store, 3, (db) => db.totals.get('ada')?.sum, { projections });
-    const points = timeline(filled().store, (db) => db.totals.get('ada')?.sum, { projections, from: 1, to: 3 });
-    const sums = rx.lastValueFrom(
-      points.pipe(
-        rx.map(({ value }) => value),
-        rx.toArray(),
-      ),
-    );
-    const results = await Promise.all([read, sums].map((result) => result.catch((error: unknown) => error)));
-    expect([...results, subscriptions.open]).toMatchObject([last, all, 0]);
-  });
+  ])(
+    'readAt and timeline fail only for state, and leave no subscription in a closed store: %s',
+    async (_, pipe, last, all) => {
+      const { definition, subscriptions } = counted(pipe);
+      const projections = [definition];
+      const stores = [filled().store, filled().store] as const;
+      const read = readAt(stores[0], 3, (db) => db.totals.get('ada')?.sum, { projections });
+      const points = timeline(stores[1], (db) => db.totals.get('ada')?.sum, { projections, from: 1, to: 3 });
+      const sums = rx.lastValueFrom(
+        points.pipe(
+          rx.map(({ value }) => value),
+          rx.toArray(),
+        ),
+      );
+      const results = await Promise.all([read, sums].map((result) => result.catch((error: unknown) => error)));
+      for (const store of stores) store.close();
+      expect([...results, subscriptions.open]).toMatchObject([last, all, 0]);
+    },
+  );
 
   it('a durable operator is accepted', async () => {
     const durableTotals = pipeline({
