@@ -1,4 +1,4 @@
-/** The program of `killed-cluster-1f6edc7`, and the record of what its clients were told. */
+/** The program of the folders `killed-cluster-…`, and the record of what its clients were told. */
 import * as t from 'io-ts';
 import { projection, schedule, table } from 'memoir';
 import { commandOn, Rejection, sessionTables } from 'memoir/commands';
@@ -43,11 +43,10 @@ export const firstRelease = {
   },
 } as const;
 
-/** The release that was active at the kill. It adds an index. */
+/** The release that was active at the kill. It adds an index. For 0.13, it also had `previous: firstRelease`. */
 export const secondRelease = {
   ...firstRelease,
   release: 2,
-  previous: firstRelease,
   tables: { ...tables, jobs: table(Job, { primaryKey: 'id', indexes: { byNumber: ['number'] } }) },
 } as const;
 

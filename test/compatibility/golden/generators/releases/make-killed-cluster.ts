@@ -1,5 +1,5 @@
 /**
- * Writes `killed-cluster-1f6edc7`: the folders of three members on real Raft, whose processes got SIGKILL under load.
+ * Writes `killed-cluster-…`: the folders of three members on real Raft, whose processes got SIGKILL under load.
  * Copy this folder to the same place in a checkout of the release, build its raftd, and run there:
  *
  *     npx tsx test/compatibility/golden/generators/releases/make-killed-cluster.ts FOLDER
@@ -111,8 +111,8 @@ assert.ok(recorded.unanswered.length > 0);
 writeFileSync(join(folder, 'recorded.json'), `${JSON.stringify(recorded)}\n`);
 for (const path of readdirSync(folder, { recursive: true, encoding: 'utf8' })) {
   const file = join(folder, path);
-  // Bolt's file and the open segment consist mostly of free space.
-  const isCompressed = /raft\.db$|log-\d+\.avro$/.test(path);
+  // Raft's log and the open segment consist mostly of free space, and snapshots mostly of their schema.
+  const isCompressed = /(raft\.db|\.log|\.avro|state\.bin)$/.test(path);
   if (isCompressed) writeFileSync(`${file}.gz`, gzipSync(readFileSync(file)));
   // A lock names the process and the machine.
   if (isCompressed || /lock-\d+$/.test(path)) rmSync(file);

@@ -1,8 +1,10 @@
 /**
- * Writes `outcomes-1f6edc7`: the calls of `outcomes.ts` as the entries of a machine, and as the batches of a folder.
+ * Writes `outcomes-…`: the calls of `outcomes.ts` as the entries of a machine, and as the batches of a folder.
  * Copy this folder to the same place in a checkout of the release, and run there:
  *
- *     npx tsx test/compatibility/golden/generators/releases/make-outcomes.ts FOLDER
+ *     npx tsx test/compatibility/golden/generators/releases/make-outcomes.ts FOLDER [--only-machine]
+ *
+ * Versions after 0.13 refuse the folder's `migrate` step as a new step, so they need `--only-machine`.
  */
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -66,5 +68,5 @@ for (const codec of [avro, json]) {
   const folder = resolve(process.argv[2]!, codec.name);
   mkdirSync(folder, { recursive: true });
   await writeMachine(join(folder, 'machine'), codec);
-  await writeFolder(join(folder, 'folder'), codec);
+  if (process.argv[3] !== '--only-machine') await writeFolder(join(folder, 'folder'), codec);
 }

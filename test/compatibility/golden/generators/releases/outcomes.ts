@@ -1,5 +1,5 @@
 /**
- * The program of `outcomes-1f6edc7`. Each command has an outcome that depends on a detail of how memoir reads, writes
+ * The program of `outcomes-…`. Each command has an outcome that depends on a detail of how memoir reads, writes
  * or folds. Stored entries and batches must keep these outcomes when such a detail changes.
  */
 import { inspect } from 'node:util';

@@ -94,6 +94,7 @@ describe.each([
   { release: '0.4', commit: '81871ed', queued: [...QUEUED, 'undone', 'memoir.undo'] },
   { release: '0.12', commit: 'e1a2723', queued: [...QUEUED, 'undone', 'memoir.undo'] },
   { release: '0.13', commit: '1f6edc7', queued: [...QUEUED, 'undone', 'memoir.undo'] },
+  { release: '0.14', commit: 'bb1e1b1', queued: [...QUEUED, 'undone', 'memoir.undo'] },
 ])('the storage that memoir $release has written', ({ commit, queued }) => {
   it('shows its rows and results offline, with its commands on top', async () => {
     const { errors, open } = await setUp(commit);
