@@ -22,12 +22,9 @@ import { sourceBatches } from '../../projections/chains/source-batches.js';
 import { inputOfLog, type CheckedLog } from '../../projections/checks/check-input.js';
 import { compareProjection, differencesFrom } from '../../projections/checks/compare-projection.js';
 import { type Finding, findingOf, reportRepair } from '../../projections/checks/fold-changed.js';
-import { failBatch } from '../../projections/checks/state-search.js';
 import type { ProjectionDefinition } from '../../projections/definition/projection.js';
 import { canBuild } from '../../projections/new-build.js';
-import { withoutWrites } from './commit-folded.js';
 import type { ProjectedStart } from './projection-start.js';
-import { Rehearsal } from './rehearsal.js';
 
 interface Scrubbed {
   /** The projection folds nothing while other work of this queue runs. */
@@ -47,7 +44,6 @@ export class FollowerScrub {
   readonly #hasOtherCode: boolean;
   /** Identifies the scrub that runs. */
   #running: object | undefined;
-  #rehearsal: Rehearsal | undefined;
   /** Only the rows of a snapshot are repaired. After a correction, a new fold can differ while the sources change. */
   #isOfSnapshot = false;
 
@@ -71,13 +67,7 @@ export class FollowerScrub {
     if (canBuild(source, older, definition)) {
       const run = (this.#running = {});
       void detached(() => this.#run(definition, () => this.#running === run));
-    } else if (definition.pipeline !== undefined) this.#rehearsal = new Rehearsal(parts, definition);
-  }
-
-  /** Call before a batch is folded. @throws `ProjectionFailed` if the pipeline has hidden state */
-  rehearse(batch: AnyBatch): void {
-    const rehearsal = this.#rehearsal;
-    if (rehearsal !== undefined) withoutWrites(this.#start, () => rehearsal.fold(batch));
+    }
   }
 
   /** Call after a replay or a correction, which end the subscription of a pipeline, and outdate a running scrub. */
@@ -87,8 +77,7 @@ export class FollowerScrub {
   }
 
   cancel(): void {
-    this.#rehearsal?.end();
-    this.#running = this.#rehearsal = undefined;
+    this.#running = undefined;
   }
 
   #isComparable(definition: ProjectionDefinition): boolean {
@@ -148,9 +137,8 @@ export class FollowerScrub {
   async #ofLog(definition: ProjectionDefinition, check: () => void): Promise<Finding> {
     const { source, older, parts } = this.#start;
     const { settings, retention, retained, transactions } = source;
-    const search = { isExhaustive: true, onFound: failBatch };
     const engine = new Engine(tablesForFollower(definition, source.engine), settings.filterRows);
-    const state = new StandaloneProjection({ engine, definition, settings, search });
+    const state = new StandaloneProjection({ engine, definition, settings });
     const fold = (batch: AnyBatch): void => {
       check();
       transactions.forbidDuring(() => state.buildFold(batch));
@@ -167,10 +155,7 @@ export class FollowerScrub {
         );
         check();
         // Operators that cache other rows must not continue with these.
-        if (differences.length === 0 && definition.pipeline !== undefined) {
-          state.searchAsUsual();
-          this.#scrubbed.adopt(state);
-        }
+        if (differences.length === 0 && definition.pipeline !== undefined) this.#scrubbed.adopt(state);
         return findingOf(definition.name, parts.log.head, differences);
       });
     } finally {

@@ -111,6 +111,18 @@ const ofEvents = (name: Name) =>
       ),
   });
 
+/** Counts the events with a plain `scan`, whose state shows in the second batch with events. */
+const forgetful = pipeline({
+  name: 'forgetful',
+  events: eventTypes,
+  tables: { counted: cities },
+  pipe: ({ events, saved }) =>
+    events.pipe(
+      scan((n) => n + 1, 0),
+      map((n) => put(saved.counted, { city: '', n })),
+    ),
+});
+
 function checkAmounts(db: Db, events: readonly Event[]): void {
   for (const city of ['0', '1']) {
     const own = events.filter(({ data }) => String((data['no'] as number) % 2) === city);
@@ -151,7 +163,10 @@ export const pipelines = feature({
       },
       expectsError(given) {
         const error = given as MemoirError;
-        return error.projection === 'amounts' && (isCompacted(error) || error.reason === 'ProjectionNotRetained');
+        return (
+          ['amounts', 'forgetful'].includes(error.projection!) &&
+          (isCompacted(error) || error.reason === 'ProjectionNotRetained')
+        );
       },
       checkView(db, offset) {
         if (!isInexact) world.unlessStale(offset, () => checkAmounts(db, world.model.events(offset)));
@@ -175,6 +190,15 @@ export const pipelines = feature({
             };
             const { reason } = attempt(() => world.writer.with(body as never));
             expectTrue('a body cannot read its own events', reason !== 'ReadAfterWrite', reason);
+          },
+        }),
+        'build a pipeline with hidden state': step({
+          async run() {
+            const batches = new Set(world.model.events(world.reader.head).map(({ offset }) => offset)).size;
+            const { value, code, reason } = await attemptAsync(() => world.reader.project(forgetful));
+            value?.close();
+            if (code === 'OffsetCompacted') return;
+            expectMatch('the build of a pipeline with hidden state', reason, batches < 2 ? undefined : 'HiddenState');
           },
         }),
         'start or resume a pipeline': step({

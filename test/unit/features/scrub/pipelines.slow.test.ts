@@ -60,10 +60,6 @@ it('refuses the reads of a pipeline that a release has given state, and does not
   });
 });
 
-it('finds state that shows only after the inputs that the transactions have checked', async () => {
-  expect(await scrubbed(totalsOf(onlyAt(1100)), undefined, 1200)).toEqual(REFUSED);
-});
-
 it('verifies a correct pipeline with one subscription and one for each batch, and leaves none open', async () => {
   const { definition, subscriptions } = counted(seeded);
   expect(await scrubbed(totalsOf(seeded), definition, 1200)).toEqual(VERIFIED);

@@ -1,6 +1,6 @@
-// A build checks only samples of its batches: the first 128 inputs, and then each 509th.
+// A build checks its rows only in samples: the first 128 inputs, and then each 509th. It checks pipelines in all.
 import * as t from 'io-ts';
-import { createStore, openStore, projection, readAt, table, timeline, type MemoirError } from 'memoir';
+import { createStore, openStore, projection, readAt, table, timeline } from 'memoir';
 import { pipeline, put } from 'memoir/folds';
 import { fileLog } from 'memoir/log/file';
 import * as rx from 'rxjs';
@@ -43,46 +43,41 @@ async function filledFolder(type: (i: number) => keyof typeof events = () => 'Co
   return log;
 }
 
-describe.each([300, 509, 510])('state in an operator that only input %i shows', (input) => {
+describe.each([
+  [300, 'development'],
+  [509, 'development'],
+  [1100, 'production'],
+] as const)('state in an operator that only input %i shows, in %s,', (input, mode) => {
   const projections = [withStateAt(input)] as const;
+  const inputs = input + 100;
+  const hidden = { code: 'ProjectionFailed', reason: 'HiddenState', offset: input };
 
-  it('gives the rows of RxJS in the background, or stops the projection', async () => {
-    const store = filledStore();
-    const building = store.project(projections[0]);
-    const outcome = await building.then(
-      (built) => built.now().found.get(input)?.previous,
-      (error: MemoirError) => error.message.includes('keeps state outside its tables') && 'reported',
-    );
-    expect(outcome).toBe(input === 509 ? 'reported' : input - 1);
+  it('fails the build of a background projection', async () => {
+    await expect(filledStore(inputs, mode).project(projections[0])).rejects.toMatchObject(hidden);
   });
 
   it('fails readAt and timeline', async () => {
-    const store = filledStore();
-    const reading = readAt(store, INPUTS, (db) => db.found.size, { projections });
+    const store = filledStore(inputs, mode);
+    const reading = readAt(store, inputs, (db) => db.found.size, { projections });
     await expect(reading).rejects.toThrow('keeps state outside its tables');
-    const sizes = timeline(store, (db) => db.found.size, { projections, to: INPUTS });
+    const sizes = timeline(store, (db) => db.found.size, { projections, to: inputs });
     await expect(rx.lastValueFrom(sizes)).rejects.toThrow('keeps state outside its tables');
   });
 
-  it('makes the store refuse the rows of a rebuild', async () => {
-    await using store = await openStore({ events, projections, log: await filledFolder(), onError: () => {} });
-    expect(() => store.now().found.get(input)).toThrow(expect.objectContaining({ reason: 'HiddenState' }));
+  it.each([false, true])('fails a rebuild, with keepRows: %s', async (keepRows) => {
+    const log = await filledFolder(undefined, inputs);
+    const opening = openStore({ mode, events, projections: [withStateAt(input, { keepRows })], log });
+    await expect(opening).rejects.toMatchObject(hidden);
+  });
+
+  it('fails the build in a fork', async () => {
+    await expect(filledStore(inputs, mode).fork({ tables: {}, events, projections })).rejects.toMatchObject(hidden);
   });
 });
 
-it.each([1100, 1527])('fails readAt and timeline in production if only input %i shows state', async (input) => {
-  const store = filledStore(1600, 'production');
-  const projections = [withStateAt(input)] as const;
-  const reading = readAt(store, 1600, (db) => db.found.size, { projections });
-  await expect(reading).rejects.toThrow('keeps state outside its tables');
-  const sizes = timeline(store, (db) => db.found.size, { projections, to: 1600 });
-  await expect(rx.lastValueFrom(sizes)).rejects.toThrow('keeps state outside its tables');
-});
-
-const collecting = (options = {}) =>
-  pipeline({
+it('fails a rebuild if an operator collects an input outside the samples', async () => {
+  const collecting = pipeline({
     ...common,
-    ...options,
     pipe: ({ events: counted, saved }) =>
       counted.pipe(
         rx.filter(({ data }) => data.n === 300),
@@ -90,25 +85,8 @@ const collecting = (options = {}) =>
         rx.map(({ data: { n } }) => put(saved.found, { n, previous: 0 })),
       ),
   });
-
-it('refuses the rows of a rebuild if an operator has collected an input outside the samples', async () => {
-  const options = { events, projections: [collecting()], log: await filledFolder(), onError: () => {} } as const;
-  await using store = await openStore(options);
-  expect(() => store.now().found.size).toThrow(expect.objectContaining({ reason: 'HiddenState' }));
-});
-
-describe.each([
-  ['keepRows', { keepRows: true }, {}],
-  ['scrub: false', {}, { scrub: false }],
-  ['scrub: false, in production', {}, { scrub: false, mode: 'production' }],
-] as const)('a rebuild that no scrub follows (%s)', (_, ofPipeline, ofStore) => {
-  it.each([
-    ['keeps state outside its tables', withStateAt(300, ofPipeline)],
-    ['after the last input of a batch', collecting(ofPipeline)],
-  ])('fails with "%s" for an input outside the samples', async (text, faulty) => {
-    const opening = openStore({ events, projections: [faulty], log: await filledFolder(), ...ofStore });
-    await expect(opening).rejects.toThrow(text);
-  });
+  const opening = openStore({ events, projections: [collecting], log: await filledFolder() });
+  await expect(opening).rejects.toThrow('after the last input of a batch');
 });
 
 it('ends the subscription of a pipeline after its rebuild', async () => {

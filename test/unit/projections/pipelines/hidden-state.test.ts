@@ -5,8 +5,10 @@ import { describe, expect, it } from 'vitest';
 
 import {
   counted,
+  onlyAt,
   payments,
   paymentStore,
+  restartSearch,
   seeded,
   tables,
   totalsOf,
@@ -21,31 +23,29 @@ function storeWith(...sums: readonly number[]) {
   return store;
 }
 
-/** `project` searches these inputs in production, so only `check()` finds state in the batches after them. */
-function storeAfterSearch(...sums: readonly number[]) {
-  const { store, pay } = paymentStore({ mode: 'production' });
-  for (const user of ['bob', 'cy']) pay(user, ...Array.from({ length: 500 }, () => 0));
-  for (const sum of sums) pay('ada', sum);
-  return store;
-}
-
 const hidden = { code: 'Defect', reason: 'HiddenState', projection: 'totals', offset: 2 };
 
 describe('check() of a pipeline', () => {
-  it('names the first batch and row that a resume changes, even if the final rows agree', async () => {
-    const { definition, subscriptions } = counted(unseeded);
-    const totals = await storeAfterSearch(1, -1, 5).project(definition);
-    expect(() => totals.check()).toThrow(expect.objectContaining({ ...hidden, offset: 4, key: ['ada'] }) as Error);
-    expect(() => totals.check()).toThrow('if it resumes before batch 4, totals "ada" differs in sum');
-    expect([totals.failure, subscriptions.open]).toEqual([undefined, 1]);
+  /** Commits each payment after a rollback, so that no transaction can check it. */
+  function uncheckedStore(pipe: Pipe, ...sums: readonly number[]) {
+    const { store, pay } = paymentStore({ mode: 'production', projections: [totalsOf(pipe)] });
+    for (const sum of sums) {
+      restartSearch(store);
+      pay('ada', sum);
+    }
+    return store;
+  }
+
+  it('names the first batch and row that a resume changes, even if the final rows agree', () => {
+    const store = uncheckedStore(unseeded, 1, -1, 5);
+    expect(() => store.check()).toThrow(expect.objectContaining({ ...hidden, key: ['ada'] }) as Error);
+    expect(() => store.check()).toThrow('if it resumes before batch 2, totals "ada" differs in sum');
   });
 
-  it('finds hidden state after an erasure', async () => {
-    const store = storeAfterSearch(1, 2);
-    store.transact((tx) => tx.users.put({ id: 'u1', city: 'York' }));
-    await store.erase({ table: 'users', key: 'u1' });
-    const totals = await store.project(totalsOf(unseeded));
-    expect(() => totals.check()).toThrow(expect.objectContaining({ ...hidden, offset: 4 }) as Error);
+  it('finds state that shows only after 100,000 inputs', () => {
+    const { store, pay } = paymentStore({ mode: 'production', projections: [totalsOf(onlyAt(100_001))] });
+    for (const length of [50_000, 50_000, 1]) pay('ada', ...Array.from({ length }, () => 1));
+    expect(() => store.check()).toThrow(expect.objectContaining({ ...hidden, offset: 3 }) as Error);
   });
 });
 

@@ -117,14 +117,14 @@ describe.each(['development', 'production'] as const)('a pipeline in `projection
     expect(subscriptions.open).toBe(0);
   });
 
-  it('subscribes for each batch of a rebuild, and can replace folds', async () => {
+  it('can replace folds, and ends the subscriptions of its rebuild', async () => {
     const folds = projection({ name: 'totals', sources: { users }, events, tables, on: { Paid: () => undefined } });
     const { store, pay } = paymentStore({ mode, projections: [folds] });
     pay('ada', 1);
     pay('ada', 2, 3);
-    const { definition, subscriptions } = counted(unseeded);
+    const { definition, subscriptions } = counted(seeded);
     await store.rebuild(definition);
-    expect([store.now().totals.get('ada')?.sum, subscriptions.open]).toEqual([5, 0]);
+    expect([store.now().totals.get('ada')?.sum, subscriptions.open]).toEqual([6, 0]);
     await store.rebuild(folds);
     expect(store.now().totals.size).toBe(0);
   });

@@ -220,8 +220,7 @@ describe('a pipeline subscribes again', () => {
     await totals.waitFor(pay('bob', 1));
     expect(searched).toEqual(batches === 2 ? ['totals'] : []);
     expect(['Lovelace', 'bob'].map((user) => totals.now().totals.has(user))).toEqual([false, true]);
-    // Without the first batches, a copy of the pipeline looks for hidden state.
-    await expect.poll(() => subscriptions.open).toBe(batches === 2 ? 2 : 1);
+    await expect.poll(() => subscriptions.open).toBe(1);
   });
 
   it('after a restore', async () => {

@@ -6,7 +6,6 @@ import { filter, firstValueFrom, tap } from 'rxjs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
 import { errorOf } from '../../../support/assertions/thrown-errors.js';
-import { scrubbed } from '../../../support/projections/revenue.js';
 import { authenticate } from '../../../support/servers/served-bank.js';
 import { callerOf } from '../../../support/servers/served-desk.js';
 import {
@@ -127,21 +126,18 @@ describe.each(['development', 'production'] as const)('hidden state, in %s', (mo
     for (const answer of answers) expect(JSON.stringify(answer)).toContain('ProjectionStale');
   });
 
-  it('is refused in forks and in background projections too', async () => {
+  it('is refused in background projections too, and fails the build of a fork', async () => {
     const { store, totals, find } = withWrongRow();
     const sums = await store.project(groupBy({ name: 'sums', of: totals.tables, by: 'sum', measures: { n: count() } }));
     find();
-    const fork = await store.fork();
-    expect([errorOf(() => sums.now().sums.size), errorOf(() => fork.now().totals.size)]).toMatchObject([
-      refused,
-      refused,
-    ]);
+    expect(errorOf(() => sums.now().sums.size)).toMatchObject(refused);
+    await expect(store.fork()).rejects.toMatchObject(failed);
   });
 
   it('ends with a corrected pipeline, and not with a rebuild of the same one', async () => {
     const { store, pay, totals, find } = withWrongRow();
     find();
-    await store.rebuild(totals);
+    await expect(store.rebuild(totals)).rejects.toMatchObject(failed);
     expect(errorOf(() => store.now().totals.size)).toMatchObject(refused);
     await store.rebuild(totalsOf(keyed));
     pay(5);
@@ -159,49 +155,17 @@ describe.each(['development', 'production'] as const)('hidden state, in %s', (mo
     expect(store.now().users.size).toBe(0);
   });
 
-  it('is found by the scrub after a rebuild', async () => {
-    const { store, pay, errors } = paymentStore({ mode, projections: [totalsOf(keyed)] });
+  it('fails a rebuild, which leaves the present pipeline and its rows', async () => {
+    const { store, pay } = paymentStore({ mode, projections: [totalsOf(keyed)] });
     for (const sum of [3, 4]) pay('ada', sum);
-    await store.rebuild(totalsOf(unseeded));
-    expect(await scrubbed(store)).toMatchObject([{ state: 'different' }]);
-    expect([errorOf(() => store.now().totals.size), errors]).toMatchObject([refused, [{ reason: 'HiddenState' }]]);
-  });
-});
-
-describe('the transactions find state', () => {
-  function findsAt(mode: 'development' | 'production', input: number, ...batches: readonly number[]): boolean {
-    const { pay } = paymentStore({ mode, projections: [totalsOf(onlyAt(input))] });
-    try {
-      for (const length of batches) pay('ada', ...ones(length));
-      return false;
-    } catch (error) {
-      expect(error).toMatchObject(failed);
-      return true;
-    }
-  }
-
-  it('in every batch in development', () => {
-    expect(findsAt('development', 1201, 500, 500, 200, 1)).toBe(true);
+    await expect(store.rebuild(totalsOf(unseeded))).rejects.toMatchObject({ ...failed, offset: 2 });
+    pay('ada', 5);
+    expect(store.now().totals.get('ada')?.sum).toBe(12);
   });
 
-  it('in the first 1,000 inputs in production', () => {
-    expect([1000, 1001].map((input) => findsAt('production', input, 998, 1, 1, 1))).toEqual([true, false]);
-  });
-
-  it('in the second batch in production, however large the first one is', () => {
-    expect(findsAt('production', 1201, 1200, 1)).toBe(true);
-  });
-});
-
-describe('after the transactions of production have ended their search', () => {
-  it('the scrub finds state when the log has doubled', async () => {
-    const { store, pay } = paymentStore({ mode: 'production', projections: [totalsOf(onlyAt(1003))] });
-    for (const length of [500, 500]) pay('ada', ...ones(length));
-    expect(await scrubbed(store)).toMatchObject([{ state: 'verified', offset: 2 }]);
-    pay('ada', 1, 1, 1);
-    expect(await scrubbed(store)).toMatchObject([{ state: 'verified', offset: 2 }]);
-    pay('ada', 1);
-    expect(await scrubbed(store)).toMatchObject([{ state: 'different', offset: 4 }]);
-    expect(errorOf(() => store.now().totals.size)).toMatchObject(refused);
+  it('fails a transaction after any number of inputs', () => {
+    const { pay } = paymentStore({ mode, projections: [totalsOf(onlyAt(5001))] });
+    for (const length of [2000, 2000, 1000]) pay('ada', ...ones(length));
+    expect(errorOf(() => pay('ada', 1))).toMatchObject({ ...failed, offset: 4 });
   });
 });

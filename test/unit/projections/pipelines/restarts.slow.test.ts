@@ -1,11 +1,10 @@
-// Hidden state and its findings across the restarts of a store.
+// Hidden state across the restarts of a store.
 import { openStore, type Projection } from 'memoir';
 import { pipeline } from 'memoir/folds';
 import { fileLog } from 'memoir/log/file';
 import { describe, expect, it } from 'vitest';
 
 import { sharedLog } from '../../../../src/storage/blocks/shared-log.js';
-import { errorOf } from '../../../support/assertions/thrown-errors.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import {
@@ -20,7 +19,6 @@ import {
 } from '../../../support/stores/payment-pipelines.js';
 
 const failed = { code: 'ProjectionFailed', reason: 'HiddenState' };
-const refused = { code: 'ProjectionStale', reason: 'HiddenState' };
 
 /** Pipelines with the same text. */
 const calling = (pipe: Pipe) => totalsOf((input) => pipe(input));
@@ -83,19 +81,11 @@ describe.each([
     return open;
   }
 
-  it('a finding holds without a scrub, also for a reader', async () => {
-    const open = await withFinding();
-    for (const readOnly of [true, false]) {
-      await using one = await open(calling(unseeded), { scrub: false, readOnly });
-      expect(errorOf(one.sum)).toMatchObject(refused);
-    }
-  });
-
   it.each([
     ['a new text', totalsOf(keyed)],
     ['a corrected function that the same text calls', calling(keyed)],
     ['a new version', pipeline({ name: 'totals', version: 2, sources: { users }, events, tables, pipe: keyed })],
-  ])('%s ends a finding for good', async (_case, corrected) => {
+  ])('%s corrects the wrong rows', async (_case, corrected) => {
     const open = await withFinding();
     for (const [scrub, expected] of [
       [true, 8],
@@ -106,23 +96,4 @@ describe.each([
       expect(one.sum()).toBe(expected);
     }
   });
-});
-
-it("the scrub's finding outlasts the batches that have shown it", async () => {
-  const log = inFolder();
-  const open = opener(log);
-  for (const sum of [3, 4]) {
-    await using one = await open(totalsOf(unseeded), { scrub: false });
-    await one.pay(sum);
-  }
-  {
-    await using one = await open(totalsOf(unseeded), { retain: { batches: 2 }, keep: { batches: 2 } });
-    for (let i = 1; i <= 40; i++) {
-      await one.store.transact((tx) => tx.emit('Left', { user: 'bob' }));
-      if (i % 20 === 0) await one.store.saveSnapshot();
-    }
-  }
-  await log().compact({ keep: 2 });
-  await using one = await open(totalsOf(unseeded), { retain: { batches: 2 } });
-  expect([one.store.retainedFrom > 2, errorOf(one.sum)]).toMatchObject([true, refused]);
 });

@@ -56,12 +56,12 @@ describe.each(['development', 'production'] as const)('in %s, a store', (mode) =
     expect([errorOf(() => pay('ada', 2)), store.now().totals.get('ada')?.sum]).toMatchObject([hidden(2), 1]);
   });
 
-  it('runs `tap` twice while it looks for state', () => {
+  it('runs `tap` twice for every input', () => {
     let calls = 0;
     const { definition, subscriptions } = counted((input) => keyed(input).pipe(rx.tap(() => calls++)));
     const store = createStore({ mode, tables: { users }, events, projections: [definition] });
     for (let i = 0; i < 1003; i++) store.transact((tx) => tx.emit('Paid', { user: 'ada', sum: 1 }));
-    expect([calls, subscriptions.open]).toEqual(mode === 'development' ? [2006, 1] : [2003, 0]);
+    expect([calls, subscriptions.open]).toEqual([2006, 1]);
   });
 });
 
@@ -241,12 +241,6 @@ it('store.project fails for state that a snapshot would lose', async () => {
 });
 
 describe('check()', () => {
-  it('finds state that shows only after 1,000 inputs', () => {
-    const { store, pay } = paymentStore({ mode: 'production', projections: [totalsOf(onlyAt(1201))] });
-    for (let i = 0; i < 4; i++) pay('ada', ...Array.from({ length: 400 }, () => 1));
-    expect(() => store.check()).toThrow(expect.objectContaining({ reason: 'HiddenState', offset: 4 }) as MemoirError);
-  });
-
   it('finds state that shows only after an erasure', async () => {
     const { store, pay } = paymentStore({ mode: 'production', scrub: false, projections: [totalsOf(onlyAt(2))] });
     pay('ada', 1);

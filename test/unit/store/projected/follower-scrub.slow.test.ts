@@ -103,35 +103,6 @@ describe.each(['development', 'production'] as const)('in %s, a background pipel
   });
 });
 
-describe('in production, state that shows only after 1,000 inputs', () => {
-  /** The pipeline has folded a payment of 5 by ada, after those inputs. */
-  async function started(otherBatches = 0) {
-    const made = paymentStore({ mode: 'production' });
-    for (const user of ['bob', 'cy']) made.pay(user, ...Array.from({ length: 500 }, () => 0));
-    for (let i = 0; i < otherBatches; i++) made.store.transact(() => {}, { evenEmpty: true });
-    made.pay('ada', 5);
-    return { ...made, report: await made.store.project(totals, { keep: 'all' }) };
-  }
-
-  it('gives the right rows while the subscription lasts, and stops the pipeline after a replay', async () => {
-    const { pay, report } = await started();
-    const offset = pay('ada', 7);
-    await report.waitFor(offset);
-    expect(report.now().totals.get('ada')?.sum).toBe(12);
-    await report.replay(offset);
-    await expect(report.waitFor(offset + 1)).rejects.toMatchObject(STOPPED);
-  });
-
-  it('is found after the resume in a log that project does not wait for', async () => {
-    const { store, pay, report, errors } = await started(100_000);
-    const saved = await saveAndClose(report);
-    const offset = pay('ada', 7);
-    using resumed = await store.project(totals, saved);
-    await expect(resumed.waitFor(offset + 1)).rejects.toMatchObject(STOPPED);
-    expect(errors).toMatchObject([{ ...HIDDEN, offset }]);
-  });
-});
-
 describe('the scrub of a correct pipeline', () => {
   it('leaves one subscription, and holds no batches', async () => {
     const { store, pay, errors } = paymentStore();
@@ -248,8 +219,9 @@ describe.each(['development', 'production'] as const)('in %s, a resume without t
   it.each(Object.entries({ events: totals, changes: count }))('refuses a plain scan of %s', async (_, definition) => {
     const { write, resume } = await truncated(definition);
     using report = await resume();
-    await expect(report.waitFor(write('u2'))).rejects.toMatchObject(STOPPED);
-    await expect(resume()).rejects.toMatchObject({ ...HIDDEN, offset: 2 });
+    write('u2');
+    await expect(report.waitFor(write('u3'))).rejects.toMatchObject(STOPPED);
+    await expect(resume()).rejects.toMatchObject({ ...HIDDEN, offset: 3 });
   });
 
   it('gives the right rows of a correct pipeline, and leaves no subscription', async () => {
