@@ -17,11 +17,10 @@ import (
 
 const greetingBytesMax = 1 << 20
 
-// The version of what nodes send each other, including the entries. Up to memoir 0.13, a greeting had none.
+// The version of what nodes send each other, including the entries.
 const peerProtocol = 2
 
-var errOldPeer = errors.New("it runs memoir 0.13 or earlier, which cannot be in a cluster with this version: " +
-	"stop all nodes, and then start them all with this version")
+var errOtherProtocol = errors.New("it runs a version of memoir that cannot be in a cluster with this one")
 
 // description is what a node says of itself in a greeting.
 type description struct {
@@ -30,8 +29,6 @@ type description struct {
 	Cluster  cluster `json:"cluster"`
 	// True until the node has founded or joined a cluster.
 	IsEmpty bool `json:"isEmpty"`
-	// True until the node has migrated its log (upgrade.go).
-	IsUpgrading bool `json:"isUpgrading,omitempty"`
 	// Only in the reply. Members has addresses by id: for an empty node, those of its option bootstrap.
 	LastIndex uint64            `json:"lastIndex,omitempty"`
 	Members   map[string]string `json:"members,omitempty"`
@@ -39,11 +36,10 @@ type description struct {
 }
 
 func (w *network) describe() description {
-	// In this order, since a node stores its cluster before it takes traffic, and takes traffic before its upgrade ends.
-	isUpgrading := w.isUpgrading.Load()
-	isEmpty := !isUpgrading && !w.takesRaft.Load()
+	// In this order, since a node stores its cluster before it takes traffic.
+	isEmpty := !w.takesRaft.Load()
 	own, _ := w.identity.get()
-	return description{Protocol: peerProtocol, ID: w.options.ID, Cluster: own, IsEmpty: isEmpty, IsUpgrading: isUpgrading}
+	return description{Protocol: peerProtocol, ID: w.options.ID, Cluster: own, IsEmpty: isEmpty}
 }
 
 func (n *node) answerProbe(greeting []byte) ([]byte, error) {
@@ -72,8 +68,8 @@ func (p *peer) greet() (conn net.Conn, other description, err error) {
 	}
 	if err != nil {
 		conn.Close()
-		if errors.Is(err, errOldPeer) {
-			return nil, description{}, p.network.refuseOld(other, p.address)
+		if errors.Is(err, errOtherProtocol) {
+			return nil, description{}, p.network.refuseProtocol(other, p.address)
 		}
 		return nil, description{}, fmt.Errorf("no reply to the greeting: %w", err)
 	}
@@ -85,11 +81,8 @@ func parseDescription(data []byte) (d description, err error) {
 	if json.Unmarshal(data, &d) != nil {
 		return d, errors.New("this is not raftd")
 	}
-	if d.Protocol < peerProtocol {
-		return d, errOldPeer
-	}
-	if d.Protocol > peerProtocol {
-		return d, fmt.Errorf("it runs a later memoir, with the protocol %d", d.Protocol)
+	if d.Protocol != peerProtocol {
+		return d, errOtherProtocol
 	}
 	return d, nil
 }
@@ -128,7 +121,6 @@ func answerGreeting(conn net.Conn, in *bufio.Reader, answer answerer) (other des
 	if err != nil {
 		return other, err
 	}
-	// memoir 0.13 would take any description for that of a member, and could found a cluster with this node.
 	if other, err = parseDescription(greeting.data); err != nil {
 		return other, err
 	}
@@ -160,7 +152,7 @@ func (w *network) checkPeer(other description, address string) (context.Context,
 			return nil, err
 		}
 	}
-	hasEntered := w.isUpgrading.Load() || w.takesRaft.Load()
+	hasEntered := w.takesRaft.Load()
 	own, validity := w.identity.get()
 	if own.accepts(other.Cluster) {
 		return validity, nil
@@ -176,8 +168,8 @@ func (w *network) checkPeer(other description, address string) (context.Context,
 	return nil, w.refuse("refused a node of another cluster: stop the outdated node, or let it join with empty folders", err)
 }
 
-func (w *network) refuseOld(other description, address string) error {
-	return w.refuse("refused a node of an earlier memoir", fmt.Errorf("%q at %s: %w", other.ID, address, errOldPeer))
+func (w *network) refuseProtocol(other description, address string) error {
+	return w.refuse("refused a node of another protocol", fmt.Errorf("%q at %s: %w", other.ID, address, errOtherProtocol))
 }
 
 // refuse records the error for the status, logs at most once a minute, and returns it.

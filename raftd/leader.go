@@ -82,9 +82,6 @@ func (n *node) askLeader(kind byte, data []byte) ([]byte, error) {
 
 // answerPeer executes the request of a node.
 func (n *node) answerPeer(kind byte, data []byte) ([]byte, error) {
-	if n.isUpgrading() {
-		return n.answerWhileUpgrading(kind, data)
-	}
 	switch kind {
 	case kindProbe:
 		return n.answerProbe(data)
@@ -104,9 +101,6 @@ func (n *node) answerPeer(kind byte, data []byte) ([]byte, error) {
 
 // transferLeadership returns when another node leads, or at once if no other node can.
 func (n *node) transferLeadership() error {
-	if n.isUpgrading() {
-		return nil
-	}
 	voters := votersOf(n.otherMembers())
 	if len(voters) == 0 || n.checkLeads() != nil {
 		return nil

@@ -66,7 +66,7 @@ func openLogStore(folder *logFolder) (*logStore, error) {
 
 func (s *logStore) migrate() error {
 	return s.replaceBy(func(v visitor) error {
-		old, err := openBolt(s.folder.path(logFileName), s.folder.lockTimeout, false)
+		old, err := openBolt(s.folder.path(logFileName), s.folder.lockTimeout)
 		if err != nil {
 			return err
 		}

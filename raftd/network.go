@@ -31,7 +31,6 @@ type network struct {
 	identity     *identity
 	refusal      atomic.Pointer[refusal] // the latest
 	takesRaft    atomic.Bool
-	isUpgrading  atomic.Bool // see upgrade.go
 	forRaft      chan net.Conn
 	peers        sync.Map // *peer by id and address
 	// Is called when a member's request for the leader arrives, and its result when the response is ready.
@@ -41,22 +40,14 @@ type network struct {
 // answerer executes the request of a node.
 type answerer func(kind byte, data []byte) ([]byte, error)
 
-// newDialer returns a network that only makes calls.
-func newDialer(o options, i *identity, logger hclog.Logger) (*network, error) {
-	w := &network{options: o, identity: i, logger: logger, forRaft: make(chan net.Conn)}
+func listen(o options, i *identity, logger hclog.Logger) (w *network, err error) {
+	w = &network{options: o, identity: i, logger: logger, forRaft: make(chan net.Conn)}
 	if o.TLS != nil {
 		c, err := loadCertificates(*o.TLS, o.Advertise)
 		if err != nil {
 			return nil, err
 		}
 		w.certificates.Store(c)
-	}
-	return w, nil
-}
-
-func listen(o options, i *identity, logger hclog.Logger) (w *network, err error) {
-	if w, err = newDialer(o, i, logger); err != nil {
-		return nil, err
 	}
 	if w.Listener, err = net.Listen("tcp", o.Address); err != nil {
 		return nil, fail(invalid, "%v", err)
@@ -83,8 +74,8 @@ func (w *network) route(conn net.Conn, answer answerer) {
 	other, err := answerGreeting(conn, in, answer)
 	host, _, _ := net.SplitHostPort(conn.RemoteAddr().String())
 	if err != nil {
-		if errors.Is(err, errOldPeer) {
-			w.refuseOld(other, host)
+		if errors.Is(err, errOtherProtocol) {
+			w.refuseProtocol(other, host)
 		} else if err != io.EOF && w.options.TLS != nil {
 			w.reportHandshake(conn, err)
 		}

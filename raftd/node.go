@@ -52,8 +52,6 @@ type node struct {
 	followers *followers
 	quorum    *quorum
 	raft      *raft.Raft
-	// Set if the log was in Bolt at the start. While isUpgrading is true, the node has neither storage nor Raft.
-	upgrade *upgrade
 	// The committed entries up to this index are in the machine's backlog.
 	queued      *watermark
 	lastBarrier atomic.Pointer[committedBarrier]
@@ -75,41 +73,14 @@ func startNode(text []byte, m *machine, files vfs.FS) (*node, error) {
 		return nil, err
 	}
 	n.logger = newLogger(n.options.ID)
-	if err := n.startByFolder(); err != nil {
+	if err := n.start(); err != nil {
 		return nil, err
 	}
 	return n, nil
 }
 
-// startByFolder changes nothing in the folder while the node may belong to a running cluster of memoir 0.13.
-func (n *node) startByFolder() error {
-	size, err := logFileBytes(n.files, n.options.Dir)
-	if err != nil {
-		return failure{invalid, err}
-	}
-	isNew := size == 0
-	if size >= boltBytesMin {
-		u, err := readUpgrade(n.options)
-		if err != nil {
-			return err
-		}
-		if isNew = u.isNew; !isNew {
-			return n.startUpgrade(u)
-		}
-		u.log.Close()
-	}
-	if isNew {
-		if err := n.refuseOldCluster(); err != nil {
-			return err
-		}
-	}
-	return n.start()
-}
-
-func (n *node) isUpgrading() bool { return n.network.isUpgrading.Load() }
-
-func (n *node) listen(stored raft.StableStore) error {
-	identity, err := loadIdentity(stored)
+func (n *node) listen() error {
+	identity, err := loadIdentity(n.storage)
 	if err != nil {
 		return err
 	}
@@ -120,18 +91,13 @@ func (n *node) listen(stored raft.StableStore) error {
 	return nil
 }
 
-// open opens the folder and the port. A node that has waited for its upgrade has the port already.
+// open opens the folder and the port.
 func (n *node) open() (isNew bool, err error) {
 	o := n.options
 	if n.storage, err = openStorage(n.files, o, n.logger); err != nil {
 		return false, err
 	}
-	if n.upgrade == nil {
-		err = n.listen(n.storage)
-	} else {
-		err = n.network.identity.moveTo(n.storage)
-	}
-	if err != nil {
+	if err = n.listen(); err != nil {
 		return false, err
 	}
 	switch isNew, err = n.storage.isNew(); {
@@ -164,9 +130,7 @@ func (n *node) start() error {
 		return err
 	}
 	n.network.takesRaft.Store(!isNew)
-	if wasServing := n.network.isUpgrading.Swap(false); !wasServing {
-		go n.network.serve(n.answerPeer)
-	}
+	go n.network.serve(n.answerPeer)
 	go n.announceLeaders()
 	go n.watchMachine()
 	go n.snapshotRegularly()
@@ -252,9 +216,6 @@ func (n *node) member(id string) (member, bool) {
 }
 
 func (n *node) status() map[string]any {
-	if n.isUpgrading() {
-		return n.statusWhileUpgrading()
-	}
 	stats := n.raft.Stats()
 	status := map[string]any{"state": stats["state"], "members": n.members(), "pid": os.Getpid()}
 	for name, stat := range map[string]string{

@@ -36,7 +36,7 @@ func (p *peer) patience() time.Duration { return max(p.network.options.election(
 // connect opens a connection to a node of this cluster. The keepalive does not close it.
 func (p *peer) connect() (net.Conn, error) {
 	conn, other, err := p.greet()
-	if errors.Is(err, errOldPeer) {
+	if errors.Is(err, errOtherProtocol) {
 		return nil, unreachable{err}
 	}
 	if err != nil {

@@ -40,12 +40,6 @@ func (s *server) onRequest(f frame) {
 // The reply follows the entry's apply request, usually in the same write, and does not wait for Node to answer that.
 func (s *server) propose(frames []frame) {
 	n := s.node.Load()
-	if len(frames) > 0 && n.isUpgrading() {
-		for _, f := range frames {
-			s.link.reply(f.id, nil, errUpgrading)
-		}
-		return
-	}
 	futures := make([]raft.ApplyFuture, len(frames))
 	for i, f := range frames {
 		futures[i] = n.raft.Apply(f.data, 0)
@@ -78,11 +72,6 @@ func (s *server) execute(f frame) ([]byte, error) {
 		return json.Marshal(n.status())
 	case kindTransfer:
 		return nil, n.transferLeadership()
-	}
-	if n.isUpgrading() {
-		return nil, errUpgrading
-	}
-	switch f.kind {
 	case kindBarrier:
 		return nil, n.readBarrier()
 	case kindCompact:

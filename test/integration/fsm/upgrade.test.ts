@@ -202,18 +202,6 @@ it('applies the old entries once, wherever a crash interrupts the upgrade', asyn
   }
 });
 
-it('halts under a leader of 0.13, and changes nothing', async () => {
-  const { root, cluster, open } = clusterOf(tail, { b: undefined, a: 'early' });
-  const ignore = () => Promise.resolve();
-  // That leader answers the requests that it cannot read with an error in JSON.
-  const respond = () => Promise.resolve(new TextEncoder().encode('{"error":{"code":"Defect","message":"unknown"}}'));
-  await cluster.member('b').start({ apply: ignore, restore: ignore, respond, onLeader() {} } as never);
-  const node = await open('a', listed);
-  await until(() => expect(node.status().halted).toContain('0.13'));
-  await node.close();
-  expect(dataIn(filesIn(join(root, 'a')))).toEqual(dataIn(tail.folders['early']!));
-});
-
 it('changes nothing until a majority runs this version', async () => {
   const { open, root } = clusterOf(tail, { a: 'early', b: undefined, c: undefined });
   const node = await open('a', listed);

@@ -45,9 +45,6 @@ export interface SentError extends Pick<ErrorFields, 'reason' | 'projection'> {
 /** The pause before a refused request is sent again, in ms. */
 const RETRY_MS = 50;
 
-/** How a node of memoir 0.13 or earlier begins a response. */
-const OLD_RESPONSE = '{'.charCodeAt(0);
-
 export function sentError(error: unknown, code: ErrorCode): SentError {
   const { reason, projection } = error instanceof MemoirError ? error : ({} as ErrorFields);
   return { code, message: messageOf(error), ...(reason && { reason }), ...(projection && { projection }) };
@@ -98,7 +95,6 @@ export async function askLeader<K extends Kind>(
   // reached the new leader under its own claim, and then only its response has their refusal.
   const ended = kind === 'calls' ? host.closed : leaderChange;
   const response = await unlessAborted(sent, ended, () => new MemoirError('OutcomeUnknown', NO_ANSWER));
-  if (response[0] === OLD_RESPONSE) host.halt(oldLeader(leader));
   const { message, strings: returned } = decodeMessage<Reply>(response);
   if (message.error !== undefined) throw receivedError(message.error);
   return (returned[0] ?? message.result) as Requests[K][1];
@@ -108,9 +104,4 @@ export async function askLeader<K extends Kind>(
 function throwAsOwn(cause: unknown): never {
   if (cause instanceof MemoirError) throw cause;
   throw new MemoirError(isRefusal(cause) ? 'LogRefused' : 'OutcomeUnknown', messageOf(cause), { cause });
-}
-
-function oldLeader(leader: string): MemoirError {
-  const message = `the leader ${leader} runs memoir 0.13 or earlier. Stop all nodes, and then start them with this one`;
-  return new MemoirError('FormatUnknown', message);
 }

@@ -41,9 +41,8 @@ export function obstacleFor(leader: string, members: readonly Candidate[], hasWa
   const voters = members.filter(({ isVoter }) => isVoter);
   const absent = voters.filter(({ old, isReachable }) => old === undefined || !isReachable).map(({ id }) => id);
   if (2 * absent.length >= voters.length || (absent.length > 0 && !hasWaited)) {
-    // With a consensus library of its own, a cluster of memoir 0.13 may still be running, and may need its leader.
     const problem = `the upgrade from memoir 0.13 waits until ${absent.join(', ')} run this version`;
-    return { problem, successors: hasWaited ? absent.filter((id) => id !== leader) : [] };
+    return { problem, successors: [] };
   }
   const reports = members.flatMap(({ old }) => old ?? []);
   const diverged = new Set(reports.flatMap((one) => one.diverged));

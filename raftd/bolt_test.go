@@ -1,6 +1,6 @@
 package main
 
-// test/integration/fsm/raft/upgrade.test.ts runs the raftd of memoir 0.13.
+// test/integration/fsm/raft/bolt-log.test.ts migrates folders that the raftd of memoir 0.13 has written.
 
 import (
 	"bytes"
@@ -9,7 +9,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
 	"testing"
 
@@ -94,44 +93,6 @@ func TestLeavesADamagedBoltFileAsItIs(t *testing.T) {
 		_, err := openQuietly(vfs.Default, dir)
 		if codeOf(err) != damaged || !bytes.Equal(must(os.ReadFile(path)), before) {
 			t.Errorf("got %v", err)
-		}
-	}
-}
-
-func TestMigratesOnlyIfNoOldClusterCanRun(t *testing.T) {
-	answers := map[rune]probed{
-		'w': {description: description{IsUpgrading: true, LastIndex: 1}},
-		'm': {description: description{LastIndex: 1}},
-		'e': {description: description{IsEmpty: true}, err: errors.New("the node has not joined the cluster yet")},
-		'o': {err: errOldPeer},
-		'-': {err: io.EOF},
-	}
-	for _, one := range []struct {
-		members, answers string
-		wasCalled        bool
-		want             string
-	}{
-		{"a", "", false, ""},
-		{"an", "-", false, ""},
-		{"abc", "w-", false, ""},
-		{"abcde", "m---", false, ""},
-		{"abc", "--", true, ""},
-		{"", "", false, "waits"},
-		{"ab", "-", false, `cannot reach "b"`},
-		{"abc", "e-", false, "waits"},
-		{"abcn", "--w", false, "waits"},
-		{"abcde", "w---", false, "waits"},
-		{"abc", "wo", false, `cannot join "c"`},
-		{"abc", "mo", true, `cannot join "c"`},
-	} {
-		var probes []probed
-		for i, letter := range one.answers {
-			probes = append(probes, answers[letter])
-			probes[i].ID = one.members[i+1 : i+2]
-		}
-		err := mayMigrate("a", membersOf(one.members), probes, one.wasCalled)
-		if (err == nil) != (one.want == "") || (err != nil && !strings.Contains(err.Error(), one.want)) {
-			t.Errorf("%+v: got %v", one, err)
 		}
 	}
 }
