@@ -79,7 +79,9 @@ class Run {
     const random = this.#random;
     for (let left = random.below(12); left >= 0; left--) {
       const cents = this.#states.length;
-      const order = { id: `o${random.below(6)}`, customer: random.bool(0.5) ? 'ada' : `<${cents}>`, cents };
+      // The name is searched for in the files, where a short one could match the bytes of a checksum.
+      const customer = `<customer number ${cents}>`;
+      const order = { id: `o${random.below(6)}`, customer: random.bool(0.5) ? 'ada' : customer, cents };
       const isPut = random.bool(0.8);
       const { offset } = await (isPut ? this.#node.run('put', order) : this.#node.run('remove', order.id));
       const others = this.#states.at(-1)!.filter(({ id }) => id !== order.id);
