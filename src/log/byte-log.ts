@@ -75,8 +75,10 @@ export interface ReadableLog {
   /** The newest entry; 0 if there has been none. */
   readonly head: number;
   readonly shelf: ReadableSnapshotStore;
-  /** True if the next writer continues the log in a newer format, which older versions of memoir refuse. */
+  /** True if the next writer continues the log in a newer format. Until then, a backup keeps the older format. */
   readonly hasOlderFormat?: boolean | undefined;
+  /** True if the next writer uses a format that the previous version of memoir refuses. `planRelease` reports that. */
+  readonly raisesFormat?: boolean | undefined;
   /** The entries between two offsets, inclusive. @throws `OffsetCompacted`, `OffsetInFuture`, `Damaged` */
   read(from: number, to?: number): AsyncIterable<LogEntry>;
   /**

@@ -156,4 +156,3 @@ export { STORE_PARTS } from './store-reader.js';
 export { watchSubscriptions } from '../features/subscriptions/subscription-status.js';
 export { checkRequiredOptions } from './opening/required-options.js';
 export { STRICT_STEPS } from '../features/state-machines/purity-watch.js';
-export { formatUpgrades } from '../log/stored/format-upgrades.js';

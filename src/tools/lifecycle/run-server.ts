@@ -7,7 +7,7 @@ import { once, setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { backoffMs, checkOptions, MemoirError, messageOf, settlesWithin } from '../../core/facade.js';
-import { formatUpgrades, internalsOf, IS_REWRITING } from '../../store/facade.js';
+import { internalsOf, IS_REWRITING } from '../../store/facade.js';
 import { openControlSocket, type ControlSocket } from '../control/control-socket.js';
 import { DrainingServer } from './draining-server.js';
 import { isWritable } from './health.js';
@@ -137,7 +137,6 @@ class ServerProcess<L extends ServerBackup> {
     const { signal } = this.#stopping;
     if (isSupervised()) stopWithSupervisor();
     const log = await this.#options.backup?.({ signal, onEnd: () => this.#stopping.abort() });
-    formatUpgrades.isHeld = isSupervised();
     if (isSupervised()) await waitForTurn();
     this.#log = log;
     this.#mustClose = log !== undefined; // only closing releases the claim
@@ -171,7 +170,6 @@ class ServerProcess<L extends ServerBackup> {
       const origin = this.#log?.origin();
       const isDownloaded = origin === 'handover' || origin === 'restore';
       await tellSupervisor({ kind: 'listening', port: ownPort, lineage: app.store.lineage, isDownloaded });
-      formatUpgrades.isHeld = false;
     } else console.log(`Listening on http://${host}:${await server.listen(host, port)} (process ${process.pid})`);
     await this.#stopRequested;
   }

@@ -1,13 +1,12 @@
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { json, openStore, planRelease, projection, readLog, table } from 'memoir';
+import { json, openStore, projection, readLog, table } from 'memoir';
 import { avro } from 'memoir/avro';
 import { fileLog } from 'memoir/log/file';
 import * as t from 'io-ts';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 
-import { formatUpgrades } from '../../../../../src/log/stored/format-upgrades.js';
 import type { NodeLog } from '../../../../../src/log/stored/node-log.js';
 import { heap } from '../../../../../src/platform/runtime/heap.js';
 import { testFolder } from '../../../../support/folders/temporary-folders.js';
@@ -25,11 +24,6 @@ const segmentsIn = (folder = dir) =>
 const logBytes = (folder = dir) => segmentsIn(folder).reduce((sum, path) => sum + statSync(path).size, 0);
 const formatsIn = (folder = dir) =>
   segmentsIn(folder).map((path) => /memoir\.format.(\d+)/s.exec(readFileSync(path, 'latin1'))![1]);
-
-function holdFormat(): void {
-  formatUpgrades.isHeld = true;
-  onTestFinished(() => void (formatUpgrades.isHeld = false));
-}
 
 describe.each([avro, json])('a folder with rows as $name', (codec) => {
   const log = (folder = dir) => fileLog({ dir: folder, codec, fsync: 'never' });
@@ -201,26 +195,6 @@ describe.each([avro, json])('a folder with rows as $name', (codec) => {
     await log().updateBackup(backup);
     await expectBatches(LAST, backup);
     expect(logBytes(backup)).toBeLessThan(LAST * 700);
-  });
-
-  it('keeps an older format while that is held, and the plan says that it will end', async () => {
-    holdFormat();
-    const store = await open();
-    await editUpTo(store, 10);
-    const backup = join(testFolder(), 'backup');
-    await log().updateBackup(backup);
-    expect([formatsIn(), formatsIn(backup)]).toEqual([['2'], ['2']]);
-    const plan = () => planRelease({ ...documentOptions, log: log() });
-    expect(await plan()).toMatchObject({
-      goingBack: 'unsafe',
-      changes: [{ description: 'continues the folder in a newer format' }],
-    });
-    formatUpgrades.isHeld = false;
-    await editUpTo(store, 20);
-    formatUpgrades.isHeld = true;
-    await editUpTo(store, 30);
-    expect([formatsIn(), (await plan()).goingBack]).toEqual([['2', '10'], 'safe']);
-    await expectBatches(30);
   });
 
   it('counts the rows that it keeps, and stays within a share of the memory', async () => {
