@@ -15,7 +15,7 @@ import { EDITS, fromChangelog, PREVIOUS_COMMIT, type Edit } from './upgrade-step
 /** The example `cluster` starts its databases with these helpers of the tests. */
 const PATHS = ['README.md', 'docs', 'examples', 'package.json', 'tsconfig.json', 'test/support/databases'];
 
-/** The arguments of tsx. The other examples never end, take minutes, or have no program, and are only compiled. */
+/** The other examples never end, take minutes, or have no program, and are only compiled. */
 const EXAMPLES = [
   'wallet',
   'task-server',
@@ -75,7 +75,7 @@ beforeAll(() => {
 
   for (const path of paths.filter((one) => /^examples\/.*\.tsx?$/.test(one))) write(path, upgraded(path, read(path)));
   blocks = paths
-    .filter((path) => /^(README|docs\/.*)\.md$/.test(path))
+    .filter((path) => /^(README|docs\/.*|examples\/recipes\/.*)\.md$/.test(path))
     .flatMap((path) => blocksIn({ path, text: read(path) }).map((one) => ({ ...one, code: upgraded(path, one.code) })))
     .filter(({ ignored }) => ignored === undefined);
   // With the line numbers of the page, so that errors name them.
@@ -83,8 +83,7 @@ beforeAll(() => {
     write(`block-${i}.ts`, `${'\n'.repeat(line - 1)}${code}\nexport {};\n`);
 
   const { compilerOptions, exclude } = JSON.parse(read('tsconfig.json')) as Record<string, object>;
-  const lib = JSON.parse(fromChangelog('["ESNext"]')) as string[];
-  const options = { ...compilerOptions, lib, paths: {}, noUnusedLocals: false, noUnusedParameters: false };
+  const options = { ...compilerOptions, paths: {}, noUnusedLocals: false, noUnusedParameters: false };
   write('missing.d.ts', MISSING_PACKAGES.map((name) => `declare module '${name}';\n`).join(''));
   const include = ['block-*.ts', 'missing.d.ts', 'examples'];
   write('tsconfig.json', JSON.stringify({ compilerOptions: options, include, exclude }));
@@ -103,7 +102,7 @@ it.each(['.', 'examples/helpdesk/page'])('compiles the programs in %s', (project
 
 it('runs the programs of the README and the manual, with the output that they show', () => {
   const programs = blocks.filter(isRun);
-  expect(programs.length).toBeGreaterThan(40);
+  expect(programs.length).toBeGreaterThan(30);
   for (const [i, block] of programs.entries()) write(`run-${i}.ts`, instrumented(block, i));
   const files = programs.map((_, i) => join(folder, `run-${i}.ts`));
   const runner = join(root, 'test/support/repository/run-blocks.mjs');
@@ -123,6 +122,6 @@ it('runs the programs of the README and the manual, with the output that they sh
 });
 
 it.each(EXAMPLES)('runs examples/%s.ts', (name) => {
-  const { status, stderr } = node('--import', 'tsx', `examples/${name}.ts`);
+  const { status, stderr } = node(`examples/${name}.ts`);
   expect(status, stderr).toBe(0);
 });

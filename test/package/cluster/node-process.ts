@@ -17,6 +17,6 @@ export class NodeProcess extends RemoteNode<Calls> {
   constructor(order: Order, onReport: (report: Report) => void, version?: Version) {
     const { memoir = 'current' } = version ?? {};
     const program = join(inject('installed'), memoir === 'current' ? '.' : memoir, 'program.js');
-    super(program, { ...order, isPrevious: memoir === 'previous' }, onReport);
+    super(program, order, onReport);
   }
 }

@@ -16,8 +16,6 @@ import { events, noteCommands, v1, v2, v3 } from './releases.js';
 
 /** The argument of the process, as JSON. */
 export interface Order {
-  /** Whether the program runs on the previous release of memoir. */
-  readonly isPrevious?: boolean;
   readonly release: number;
   readonly raft: Omit<RaftOptions, 'dir'>;
   readonly dir: string;
@@ -26,7 +24,7 @@ export interface Order {
   readonly inbox: string;
 }
 
-const { isPrevious, release, raft, dir, port, inbox } = JSON.parse(process.argv[2]!) as Order;
+const { release, raft, dir, port, inbox } = JSON.parse(process.argv[2]!) as Order;
 const on = { Due: ({ data }: { readonly data: { readonly id: string } }) => appendFileSync(inbox, `${data.id}\n`) };
 // The release is chosen at run time, so all get the types of one.
 const definitions = [v1, v2, v3][release - 1] as unknown as typeof v2;
@@ -39,7 +37,7 @@ const node = await openNode({
   effects: [effects({ name: 'inbox', events, on })],
   consensus,
   log,
-  ...(!isPrevious && { stateHash: true }), // a node of 0.13 always has a hash, and refuses the option
+  stateHash: true,
   environment: 'test',
   onError,
 });

@@ -150,7 +150,7 @@ it('stops a rollout that does not fit the data, and finishes one with a data upg
   await load.laterTask();
 
   fix();
-  addUpgradeAndEffect(join(project, 'server'), '.ts');
+  addUpgradeAndEffect(join(project, 'server'));
   await run('npm run typecheck');
   await rollOut(nodes, image);
   const last = await load.laterTask();

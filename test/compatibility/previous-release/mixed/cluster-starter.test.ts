@@ -1,5 +1,5 @@
-// The cluster starter, created, filled and killed under the previous release, and upgraded by the changelog alone.
-import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+// The cluster starter, created, filled and killed under the previous release, and upgraded one node at a time.
+import { cpSync, mkdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { expect, it } from 'vitest';
@@ -21,75 +21,19 @@ function imageOf(project: string): Image {
   mkdirSync(cwd);
   cpSync(join(project, 'server'), join(cwd, 'server'), { recursive: true });
   symlinkSync(join(project, 'node_modules'), join(cwd, 'node_modules'));
-  return { root: cwd, cwd, env: {}, command: ['node', '--import', 'tsx', 'server/main.ts'] };
+  return { root: cwd, cwd, env: {}, command: ['node', 'server/main.ts'] };
 }
 
-/** The changelog's step for the cluster starter. */
-function removeReleases(project: string, release: number): void {
-  const rewrite = (name: string, ...edits: readonly (readonly [from: string | RegExp, to?: string])[]): void => {
-    const path = join(project, 'server', fromChangelog(name));
-    let text = readFileSync(path, 'utf8');
-    for (const [from, to = ''] of edits) {
-      expect(text).toMatch(from);
-      text = text.replace(from, to);
-    }
-    writeFileSync(path, text);
-  };
-  const imported = /^import .* from '\.\/releases\.js';\n/m;
-  const imports = [
-    "import { access } from './definitions/access.js'",
-    "import { commands } from './definitions/commands.js'",
-    "import { createEffects } from './definitions/effects.js'",
-    fromChangelog("import * as schema from './definitions/schema.js'"),
-  ];
-  rewrite(
-    'app.ts',
-    [imported, `${imports.join(';\n')};\n`],
-    [' releases: Releases,'],
-    [/^.*previous.*\n/gm],
-    [fromChangelog('newest.createEffects'), 'createEffects'],
-    [fromChangelog('...newest.served'), fromChangelog('commands, access')],
-    [
-      fromChangelog('...newest.definitions'),
-      fromChangelog('...schema, commands, release: N').replace('N', `${release}`),
-    ],
-  );
-  rewrite('main.ts', [imported], [/^const releases .*\n/m], [' releases,']);
-  rewrite(
-    'node-config.ts',
-    [imported],
-    [/^import .*checksumOf.*\n/m],
-    [`${fromChangelog('checksumOf(DEFINITIONS)')}, `],
-  );
-  rewrite(
-    'admin.ts',
-    [', isCaughtUp, agreement'],
-    [/(?<=isCurrent = ).*;/, `${fromChangelog("state === 'running'")};`],
-  );
-  rewrite(
-    'app.test.ts',
-    [imported],
-    [/^it\('has every change.*/ms],
-    [/\/\*\* Restarts one node.*(?=return \{ node)/s],
-    [/, deploy|, expectSameStates|await expectSameStates\(\);/g],
-    [/first: Releases|, releases: Releases|, releases|, first|await loadDraft\(\)/g],
-  );
-  for (const name of ['releases.ts', 'files.ts', 'scripts/freeze.ts'])
-    rmSync(join(project, 'server', fromChangelog(name)));
-}
-
-it('upgrades a killed cluster, and loses nothing in two rolling deploys under load and faults', async () => {
+it('loses nothing in a rolling upgrade and two later deploys, under load and faults', async () => {
   const folder = testFolder();
   const [old, project] = [join(folder, 'old'), join(folder, 'new')];
   const definition = (name: string) => join(project, 'server/definitions', name);
   await createProject(old, '--cluster');
-  await shell('npx --no-install memoir-raftd build && npm run freeze', old);
-  edit(join(old, 'server/definitions/commands.ts'), 'title, done', 'title: title.trim(), done');
+  await shell('npx --no-install memoir-raftd build', old);
   await prepareDeploy(old);
   await upgradeCopy(old, project);
   await shell(fromChangelog('npx --no-install memoir-raftd build'), project);
-  removeReleases(project, 2);
-  await shell('npm pkg delete scripts.freeze && npm run typecheck && npm test', project);
+  await shell('npm run typecheck && npm test', project);
 
   const specs = await podSpecs(old);
   const nodes = (await createContainers(old, specs.length)) as [Container, Container, Container];
@@ -99,14 +43,13 @@ it('upgrades a killed cluster, and loses nothing in two rolling deploys under lo
     node.start(image, specs[nodes.indexOf(node)]!);
     await node.whenReady();
   }
-  const startAll = (image: Image) => Promise.all(nodes.map((node) => start(node, image)));
   async function leader(): Promise<Container> {
     await expect.poll(() => nodes[0].status(), PATIENTLY).toHaveProperty('leader', expect.any(String));
     return nodes[Number((await nodes[0].status()).leader?.at(-1) ?? 0)]!;
   }
 
-  await startAll(imageOf(old));
-  expect(await nodes[0].status()).toMatchObject({ release: 2 });
+  const previous = imageOf(old);
+  await Promise.all(nodes.map((node) => start(node, previous)));
   const first = await nodes[0].post('/commands', ADD);
   const filling = new Load(nodes);
   for (let i = 0; i < 3; i++) await filling.laterTask();
@@ -115,9 +58,10 @@ it('upgrades a killed cluster, and loses nothing in two rolling deploys under lo
   const answers = [first, ...(await Promise.all(burst))];
   await Promise.all(nodes.map((node) => node.crash()));
 
-  await startAll(imageOf(project));
-  rmSync(join(project, 'server', fromChangelog('releases')), { recursive: true });
-  expect(await nodes[1].post('/commands', ADD)).toMatchObject({ body: { value: first.body['value'], repeated: true } });
+  // One node returns with the new version.
+  const upgraded = imageOf(project);
+  await Promise.all([start(nodes[0]), start(nodes[1]), start(nodes[2], upgraded)]);
+  expect(await nodes[2].post('/commands', ADD)).toMatchObject({ body: { value: first.body['value'], repeated: true } });
   await filling.laterTask();
   await filling.stop();
 
@@ -132,6 +76,10 @@ it('upgrades a killed cluster, and loses nothing in two rolling deploys under lo
     await start(node);
     await load.laterTask();
   }
+
+  await deploy(nodes[1], upgraded);
+  await crash(await leader());
+  await deploy(nodes[0], upgraded);
 
   edit(definition('schema.ts'), 'done:', 'tag: z.string(), done:');
   edit(definition('schema.ts'), 'indexes:', "fields: { tag: { default: 'none' } }, indexes:");
@@ -152,7 +100,7 @@ it('upgrades a killed cluster, and loses nothing in two rolling deploys under lo
   await deploy(nodes[0], withField);
   expect(await load.laterTask()).toMatchObject({ tag: 'new' });
 
-  addUpgradeAndEffect(join(project, 'server'), '.js');
+  addUpgradeAndEffect(join(project, 'server'));
   const withUpgrade = imageOf(project);
   await deploy(nodes[2], withUpgrade);
   await nodes[1].crash();
@@ -174,7 +122,7 @@ it('upgrades a killed cluster, and loses nothing in two rolling deploys under lo
     await expect.poll(() => tasksOf(node), PATIENTLY).toContainEqual({ ...last, done: true });
     const tasks = await tasksOf(node);
     expect(tasks.map(({ id }) => id)).toEqual(acknowledged.map(({ id }) => id));
-    expect(tasks).toContainEqual({ ...lastOld, title: 'SHIP' });
+    expect(tasks).toContainEqual({ ...lastOld, title: ' SHIP ' });
     expect(tasks).toContainEqual({ ...(first.body['value'] as object), title: 'HELLO', tag: 'none' });
     expect(node.stderr).not.toContain('NodeHalted');
   }

@@ -6,7 +6,7 @@ import { expect, inject } from 'vitest';
 import { shell, YAML } from '../../../package/cluster/starter/project.js';
 import { fromChangelog } from '../upgrade-steps.js';
 
-const [OLD_TARBALL, NEW_TARBALL] = ['memoir-0.13.0.tgz', 'memoir-0.14.0.tgz'];
+const [OLD_TARBALL, NEW_TARBALL] = ['memoir-0.14.0.tgz', 'memoir-0.15.0.tgz'];
 
 /** Creates a starter with the previous release. */
 export async function createProject(project: string, flags: string): Promise<void> {

@@ -6,21 +6,23 @@ import { shell } from '../../../package/cluster/starter/project.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { createProject, upgradeCopy } from './projects.js';
 
-it("upgrades the single server by a deploy of 0.13's supervisor, and fails no request", async () => {
+it('upgrades the single server by a deploy of the previous supervisor, rolls back, and fails no request', async () => {
   const machine = await Machine.create(testFolder());
   onTestFinished(() => machine.stop());
   const { clients } = machine;
   await createProject(machine.pathOf('old'), '');
   const supervisor = machine.supervise('old');
   await supervisor.prints(' serves ');
+  await upgradeCopy(machine.pathOf('old'), machine.pathOf('new'));
+  // The folder has no packed entry yet.
+  await shell('DATA_DIR=../data npm run plan -- --require-safe', machine.pathOf('new'));
   for (let i = 0; i < 50; i++) await clients.add();
   await shell('npx --no-install memoir backup ../data ../backup', machine.pathOf('old'));
 
-  await upgradeCopy(machine.pathOf('old'), machine.pathOf('new'));
   await shell('npm run typecheck && npm test', machine.pathOf('new'));
   clients.start('/openapi.json');
   await clients.moreWrites();
-  const { code, output } = await machine.runScript('new', 'deploy').ended;
+  const { code, output } = await machine.runScript('new', 'deploy', ['--require-safe']).ended;
   expect(code, output).toBe(0);
   await supervisor.prints(`serves ${machine.pathOf('new')}`);
   await clients.moreWrites();
@@ -28,7 +30,14 @@ it("upgrades the single server by a deploy of 0.13's supervisor, and fails no re
 
   supervisor.child.kill('SIGTERM');
   expect(await supervisor.ended).toMatchObject({ code: 0 });
-  await machine.supervise('current').prints(`serves ${machine.pathOf('new')}`);
+  const restarted = machine.supervise('current');
+  await restarted.prints(`serves ${machine.pathOf('new')}`);
+  await clients.moreWrites();
+
+  // The plan has called this safe.
+  const rollback = await machine.runScript('old', 'deploy').ended;
+  expect(rollback.code, rollback.output).toBe(0);
+  await restarted.prints(`serves ${machine.pathOf('old')}`);
   await clients.moreWrites();
   await clients.stop();
 

@@ -28,10 +28,8 @@ const EFFECT = `(run: Run) => [
 /**
  * Edits the definitions of the cluster starter. A data upgrade capitalizes the stored titles, and an effect completes
  * each later task.
- *
- * @param extension that of relative imports
  */
-export function addUpgradeAndEffect(server: string, extension: string): void {
+export function addUpgradeAndEffect(server: string): void {
   const file = (name: string) => join(server, 'definitions', `${name}.ts`);
   edit(file('schema'), 'import { table }', 'import { table, upgrade }');
   appendFileSync(file('schema'), UPGRADE);
@@ -43,8 +41,5 @@ export function addUpgradeAndEffect(server: string, extension: string): void {
     "=> (tx.emit('Added', { id: idFor('task'), owner: user.id }), tx.tasks).insert(",
   );
   edit(file('effects'), '(_run: Run) => []', EFFECT);
-  appendFileSync(
-    file('effects'),
-    `import { effects } from 'memoir';\nimport { events } from './schema${extension}';\n`,
-  );
+  appendFileSync(file('effects'), "import { effects } from 'memoir';\nimport { events } from './schema.ts';\n");
 }
