@@ -6,7 +6,7 @@
 export interface OutcomeRules {
   /**
    * 0 for the entries of memoir 0.12 and earlier, in which a program chose each of the other fields. 1 for those of
-   * memoir 0.13. src/log/format/format.md lists what version 2 changes.
+   * memoir 0.13, and 2 for those of 0.14. src/log/format/format.md lists what versions 2 and 3 change.
    */
   readonly version: number;
   /** Stored rows are frozen at any depth. */
@@ -25,7 +25,7 @@ export interface OutcomeRules {
 
 /** The rules of every store, except that of a state machine while it applies older entries. */
 export const CURRENT_RULES: OutcomeRules = {
-  version: 2,
+  version: 3,
   freezeRows: true,
   readOnlyDates: true,
   updateCopy: 'deep',

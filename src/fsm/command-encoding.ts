@@ -3,7 +3,7 @@ import { CURRENT_RULES, MemoirError } from '../core/facade.js';
 // Layout of an encoded command: format (1 byte), version of the input (2, little-endian), time of proposal (8,
 // float64), length of the name (1), name (UTF-8), input (as encoded by a `ValueCoder`). Format 2 has a call
 // between the name and the input, after its length (4, little-endian). Formats 4 and 5 are those two with the mark of
-// version 1 of the outcome rules, and formats 7 and 8 with that of version 2.
+// version 1 of the outcome rules, formats 7 and 8 with that of version 2, and formats 10 and 11 with that of version 3.
 
 const FORMAT = 1;
 const FORMAT_WITH_CALL = 2;

@@ -92,11 +92,13 @@ export interface SetupOptions {
    * Begins with an entry that switches a state of an earlier version of memoir to the current rules, permanently.
    * Default: false.
    *
-   * Under the rules of 0.13, a command cannot read its own events in a projection without `sources`, and `durable.scan`
-   * passes on copies of its states. Under the rules of 0.12 and earlier, in addition, `undefined` in a patch clears the
-   * field, a command can modify a Date or read a projection that lacks its writes, and impure commands run in
-   * production. For a cluster with the rules of 0.12, the same call also records the definitions, so its machines are
-   * compared only from then on.
+   * Under the rules of 0.14, a command cannot read its own events in a projection with `sources`, and a fold can get
+   * copies of an unchanged value in `before` and `after`. Under those of 0.13, a command cannot read its own events in
+   * any projection, and `durable.scan` passes on copies of its states.
+   *
+   * Under the rules of 0.12 and earlier, in addition, `undefined` in a patch clears the field, a command can modify a
+   * Date or read a projection that lacks its writes, and impure commands run in production. For a cluster with the
+   * rules of 0.12, the same call also records the definitions, so its machines are compared only from then on.
    */
   readonly upgrade?: boolean;
   /**

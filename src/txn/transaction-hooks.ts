@@ -93,7 +93,7 @@ export interface BodyWrites {
 }
 
 /** What folds need of a body that reads the projections of its own events. */
-export interface FoldingBody<Tx> {
+export interface FoldingBody<Tx> extends BodyWrites {
   readonly events: readonly AnyEvent[] | undefined;
   /** True if the batch gets its offset, time and id only when it commits. */
   readonly isProvisional?: boolean;
@@ -101,6 +101,10 @@ export interface FoldingBody<Tx> {
   foldEarly(fold: (tx: Tx) => void): void;
   /** A table for those folds to write. */
   foldedTable(name: string): UntypedTableReader;
+  /** A table for those folds to read. */
+  sourceTable(name: string): UntypedTableReader;
+  /** Includes the changes that the batch had before the body, such as the deletions of expired rows. */
+  earlierChanges(): readonly AnyChange[];
 }
 
 /** Folds the events of one body while it runs. */
@@ -109,6 +113,8 @@ export interface EarlyFolds {
   catchUp(table: string): boolean;
   /** True if `catchUp` may have changed a table. */
   hasFolded(table: string): boolean;
+  /** Call when the body has returned. Throws if it has changed a source of the folds whose result it has read. */
+  checkSources(): void;
   end(): void;
 }
 

@@ -3,7 +3,7 @@ import type { Engine } from '../engine/tables/engine.js';
 import { protectTable } from '../engine/views/protected-table.js';
 import { INSPECT } from '../engine/views/summary.js';
 import { tablesSummary, UntypedTableReader } from '../engine/views/table-reader.js';
-import type { AnyEvent, Meta } from '../log/batch.js';
+import type { AnyChange, AnyEvent, Meta } from '../log/batch.js';
 import type { StreamScan } from '../log/history/archive.js';
 import { isReserved, RESERVED_PREFIX } from '../log/system-catalog/sequences.js';
 import { checkOptions, MemoirError, showOutline } from '../platform/errors.js';
@@ -15,6 +15,7 @@ import { CheckedReader } from './reads/checked-reader.js';
 import { STALE_READS, type StaleReads } from './reads/read-stale.js';
 import { seededRandom } from './seeded-random.js';
 import type { BatchEvents, EarlyFolds, FoldingBody, TransactionHooks } from './transaction-hooks.js';
+import { changeOf } from './writes/row-change.js';
 import { UntypedTableWriter } from './writes/table-writer.js';
 import type { ConstraintChecks, Limits, RowHooks, WriteContext, WriteSettings } from './writes/write-context.js';
 import type { CallerSettings } from '../log/batches/defensive-copies.js';
@@ -280,6 +281,19 @@ export class OpenTransaction implements WriteContext, FoldingBody<OpenTransactio
     return this.writer(name);
   }
 
+  sourceTable(name: string): UntypedTableReader {
+    return this.reader(name);
+  }
+
+  earlierChanges(): readonly AnyChange[] {
+    return (this.#earlierWrites ?? this.housekeeping?.writes ?? 0) > 0 ? this.engine.changes(changeOf) : [];
+  }
+
+  /** Call when a body has returned. @throws `OptionInvalid` if it has outdated a projection that it has read */
+  checkEarlyFolds(): void {
+    this.#earlyFolds?.checkSources();
+  }
+
   /** Call before the folds that write the batch. */
   undoEarlyFolds(): void {
     if (this.#unfoldedVersion === undefined) return;
@@ -327,6 +341,7 @@ export class OpenTransaction implements WriteContext, FoldingBody<OpenTransactio
 
   /** For a dry run of several transactions in one: the limits and the checks of reads apply to each body separately. */
   beginNextBody(): void {
+    this.checkEarlyFolds();
     this.bytes = 0;
     this.changes = 0;
     this.#earlierWrites = this.engine.savepoint;

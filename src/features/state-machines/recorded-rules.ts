@@ -61,7 +61,7 @@ export function rulesIn(sequences: Sequences, unrecorded: UnrecordedRules): Outc
 
 /** The rules of a version above 0. */
 export function switchedRules(version: number): OutcomeRules {
-  return version === 1 ? RULES_OF_VERSION_1 : CURRENT_RULES;
+  return { ...CURRENT_RULES, version };
 }
 
 /** Replaces the digests of a release's rules by those of a record with rules of version 0. */

@@ -5,7 +5,7 @@ import { BatchEncoder, rowSchema, rowType } from './batch-coder.js';
 import { schemaNotes } from './schema-notes.js';
 
 /** The newest format of snapshots. Older formats stay readable. */
-export const SNAPSHOT_FORMAT = 9;
+export const SNAPSHOT_FORMAT = 12;
 
 export const STATE_HASH_BYTES = 16;
 

@@ -90,9 +90,11 @@ export interface ProjectionSources<S extends Tables, E extends Events> extends K
    * The tables that the folds read or receive changes of, by their names in the store. They may belong to other
    * projections.
    *
-   * Without `sources`, a transaction that reads the projection sees the result of its own events so far. With
-   * `sources`, memoir updates the projection only at the end of each transaction, so a read after a write to a source
-   * throws; see `readStale`.
+   * A transaction that reads the projection sees the result of its own events so far. But memoir folds the changes of
+   * sources only at the end of each transaction, so a read after such a change throws; see `readStale`. A transaction
+   * that has read its own events in the projection fails if it then changes a source.
+   *
+   * In a change, a value that is equal in `before` and `after` is the same object in both, at any depth.
    */
   readonly sources?: S;
   /** The event types that the folds handle, defined as in the store's `events`. */

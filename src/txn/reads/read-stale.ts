@@ -8,8 +8,8 @@ export interface StaleReads {
 
 /**
  * Reads projections as they were before the transaction, even if it has changed their input. Otherwise, a projection
- * includes the events of the body if it has no `sources`, and reading it throws if it has. Other tables include the
- * transaction's writes, as always.
+ * includes the events of the body, and reading it throws if the body has changed its `sources`. Other tables include
+ * the transaction's writes, as always.
  *
  * A refused read throws `OptionInvalid`, with the reason `ReadAfterWrite`. A scan that was created before the first
  * write stays usable. The same holds for a read through the store, such as `store.now()`, of a table that the body of

@@ -59,7 +59,7 @@ describe('a machine with entries of 0.12', () => {
     for (const data of fsm.setupEntries({ upgrade: true })) propose(data);
     // The patch has cleared its field under the old rules, so it now has nothing to clear.
     const refused = REFUSED.filter((name) => name !== 'undefinedInPatch');
-    expect([formatOf(fsm.encode('fill', null)), rejected()]).toEqual([7, refused]);
+    expect([formatOf(fsm.encode('fill', null)), rejected()]).toEqual([10, refused]);
     expect([...fsm.setupEntries({ upgrade: true })]).toEqual([]);
   });
 
@@ -109,7 +109,22 @@ describe('a machine with entries of 0.12', () => {
     fsm.apply(decoded(plainMachine!.entries)[0]!);
     expect(await format()).toBeLessThanOrEqual(6);
     for (const data of fsm.setupEntries({ upgrade: true })) propose(data);
-    expect(await format()).toBe(9);
+    expect(await format()).toBe(12);
+  });
+
+  it('keeps the rules and the formats of 0.14 until the operator switches again', async () => {
+    const [early, { fsm, propose }, restored] = [machine().fsm.encode('fill', null), machine(), machine()];
+    const formats = async (of: typeof fsm) => {
+      const { notes } = readHead(new ByteReader(await of.store.snapshot().toBytes()));
+      return [formatOf(of.encode('fill', null)), Number(notes.get('memoir.format'))];
+    };
+    fsm.applyBatch(decoded(switchedAgain.entries));
+    expect(propose(early).status).toBe('skipped');
+    for (const data of fsm.setupEntries()) propose(data);
+    expect(await formats(fsm)).toEqual([7, 9]);
+    for (const data of fsm.setupEntries({ upgrade: true })) propose(data);
+    await restored.fsm.restore(fsm.snapshot().persist());
+    for (const one of [fsm, restored.fsm]) expect(await formats(one)).toEqual([10, 12]);
   });
 
   it.each([

@@ -52,6 +52,7 @@ import { subscriptions } from './features/subscriptions.js';
 import { syncedClients } from './features/synced-clients.js';
 import { timelines } from './features/timelines.js';
 import { timers } from './features/timers.js';
+import { unchangedValues } from './features/unchanged-values.js';
 import { undo } from './features/undo.js';
 
 /** All features that programs draw from. The first one is always on. */
@@ -79,6 +80,7 @@ export const features = [
   rebuilds,
   followingProjections,
   pipelines,
+  unchangedValues,
   effects,
   timers,
   liveQueries,

@@ -63,7 +63,7 @@ describe.each([{ mode: 'development' }, { mode: 'production', codec: avro }] as 
     it('gives an empty machine the current rules', () => {
       const { fsm, run } = bank();
       run(1, 'p');
-      expect(fsm.encode('book', 1)[0]).toBe(7);
+      expect(fsm.encode('book', 1)[0]).toBe(10);
     });
 
     it.each([{ id: '' }, { id: 7 }, { id: null }, { Id: 'p' }, null])('is refused in the options %o', (options) => {

@@ -97,10 +97,11 @@ const define = ({ people }: Tables, name: Name) =>
       ),
   });
 
-/** Sums the amounts of events, with the remainder of their number as the city. */
-const ofEvents = (name: Name) =>
+/** Sums the amounts of events, with the remainder of their number as the city. It ignores its sources. */
+const ofEvents = (name: Name, sources: Tables = {}) =>
   pipeline({
     name: 'amounts',
+    sources,
     events: eventTypes,
     tables: { amounts: cities },
     durable: (name === 'durable') as true,
@@ -147,15 +148,18 @@ function unlessCompacted(error: MemoirError): undefined {
 
 export const pipelines = feature({
   name: 'pipelines',
-  settings: (random) => ({ counter: random.pick(NAMES) }),
-  start(world, tookEffect, { counter }) {
+  settings: (random) => ({ counter: random.pick(NAMES), hasSource: random.bool(0.5) }),
+  start(world, tookEffect, { counter, hasSource }) {
     const running = new Map<Name, ProjectedStore<Tables>>();
     /** The pipeline of events in the background. Only this one resumes from its snapshot, with a scrub. */
     let sums: ProjectedStore<Tables> | undefined;
     /** An erasure could not fold the events again, so that the sums may include erased amounts. */
     let isInexact = false;
     return {
-      options: () => ({ events: eventTypes, projections: [ofEvents(counter)] }),
+      options: ({ sessions }) => ({
+        events: eventTypes,
+        projections: [ofEvents(counter, hasSource ? { sessions: sessions! } : {})],
+      }),
       onErased({ searched }) {
         if (!searched.includes('amounts')) return;
         expectTrue('a pipeline is searched although the log is complete', world.oldestCertain() > 1, searched);
@@ -190,6 +194,16 @@ export const pipelines = feature({
             };
             const { reason } = attempt(() => world.writer.with(body as never));
             expectTrue('a body cannot read its own events', reason !== 'ReadAfterWrite', reason);
+            let hasWritten = false as boolean;
+            const writing = attempt(() =>
+              world.writer.with(((tx: Tx) => {
+                body(tx);
+                tx['sessions']!.put({ id: 'new', person: null, until: null });
+                hasWritten = true;
+              }) as never),
+            );
+            const isRefused = writing.reason === 'ReadAfterWrite';
+            expectMatch('the refusal of a write to a source', isRefused, hasSource && hasWritten);
           },
         }),
         'build a pipeline with hidden state': step({

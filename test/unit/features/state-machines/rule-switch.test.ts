@@ -21,5 +21,5 @@ it('reads the rules of a snapshot in JSON on a machine with another codec', asyn
   using machine = createFsm({ tables, commands, codec: avro });
   await machine.restore(source.snapshot().persist());
   expect(machine.store.now().rows.has('a')).toBe(true);
-  expect(markOf(machine.encode('put', 'b'))).toBe(2);
+  expect(markOf(machine.encode('put', 'b'))).toBe(3);
 });

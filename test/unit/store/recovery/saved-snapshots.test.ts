@@ -133,7 +133,7 @@ describe('snapshots beside the log', () => {
 
   it('are kept if only a newer version can read them', async () => {
     const medium = await withTwoSnapshots();
-    medium.snapshots.set(8, withFormat(10, medium.snapshots.get(8)!));
+    medium.snapshots.set(8, withFormat(99, medium.snapshots.get(8)!));
     await (await openOn(medium)).close();
     expect(errors.splice(0)).toMatchObject([{ code: 'FormatUnknown', offset: 8 }]);
     expect([...medium.snapshots.keys()]).toEqual([4, 8]);

@@ -135,7 +135,7 @@ describe('a served state machine', () => {
     const fsm = createFsm({ tables: servedTables, commands: { ...bankCommands, info } });
     const data = fsm.encode('info', null, { at: 3 });
     const { value } = fsm.apply({ index: 1, term: 2, data }) as { value?: unknown };
-    expect([data[0], value]).toStrictEqual([7, { index: 1, term: 2, at: 3 }]);
+    expect([data[0], value]).toStrictEqual([10, { index: 1, term: 2, at: 3 }]);
     expect(fsm.apply({ index: 2, term: 2, data: fsm.encode('open', 'a') })).toMatchObject({ code: 'UserMissing' });
   });
 });
@@ -167,9 +167,9 @@ describe('entries of format 2', () => {
     expect(await proposeEntries(fsm)).toEqual(golden.entries);
   });
 
-  it('differ only in the first byte from those of format 8, which an empty machine writes', async () => {
+  it('differ only in the first byte from those of format 11, which an empty machine writes', async () => {
     stopClock();
-    const marked = entries.map((data) => Buffer.from([8, ...data.subarray(1)]).toString('base64'));
+    const marked = entries.map((data) => Buffer.from([11, ...data.subarray(1)]).toString('base64'));
     expect(await proposeEntries()).toEqual(marked);
   });
 
