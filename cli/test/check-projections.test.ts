@@ -7,7 +7,6 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 
 import { testFolder } from '../../test/support/folders/temporary-folders.js';
 import { copiesIn } from '../../test/support/projections/copies.js';
-import { loadDefinitions } from '../src/data/definitions.js';
 import { NO_OVERLAP_VARIABLE } from '../src/supervisor/release-plan.js';
 import { copies, tables } from './support/changed-fold.js';
 import { memoir, valuesIn } from './support/memoir.js';
@@ -53,18 +52,6 @@ it('passes another version of a projection with --require-safe only under the su
   onTestFinished(() => void vi.unstubAllEnvs());
   expect(await plan(dir, '--check-projections', '--require-safe')).toMatchObject({ code: 0 });
   expect(await plan(await folderOf(1), '--check-projections', '--require-safe')).toMatchObject({ code: 7 });
-});
-
-it('compares no projection if the program exports `scrub = false`', async () => {
-  const flags = ['--definitions', join(import.meta.dirname, 'support/without-scrub.ts'), '--require-equal-projections'];
-  const ended = await memoir('plan', await folderOf(1), ...flags, '--json');
-  const projections = [{ name: 'a', result: 'skipped', details: [expect.stringContaining('`scrub` is false')] }];
-  expect([ended.code, valuesIn(ended)]).toMatchObject([0, [{ projections, warnings: [] }]]);
-});
-
-it('ignores an export named scrub that is no option', async () => {
-  const { toPlan } = await loadDefinitions(join(import.meta.dirname, 'support/own-exports.ts'));
-  expect(toPlan).not.toHaveProperty('scrub');
 });
 
 it('names the tenants in which a projection differs', async () => {

@@ -268,7 +268,7 @@ export interface WriteMethods<S extends Tables, E extends Events> {
    *
    * A stored log keeps the batches after its second newest snapshot, in case the newest is damaged. To move both
    * snapshots past the offset, commit a transaction and call `saveSnapshot()`, twice. A folder deletes only whole
-   * files. While a scrub needs the first batches, they stay until a later snapshot, or until `close` has finished it.
+   * files. While a projection awaits a build that needs the oldest batches, they stay until a later snapshot.
    *
    * @param before at most `head + 1`, which removes all history
    * @throws `OffsetInFuture` for a larger number, such as a time; `OffsetInvalid`, `LineageChanged`

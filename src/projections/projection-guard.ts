@@ -120,14 +120,17 @@ export class ProjectionGuard {
     throw this.#refusal!;
   }
 
+  /** Call with the error of a table that will be readable later, so that a handler cannot hide it. */
+  noteRefusal(error: MemoirError): MemoirError {
+    return (this.#refusal = error);
+  }
+
   #checkRead(tx: OpenTransaction, table: string): void {
     const { projectionPast } = this.#parts;
     if (!projectionPast.stale.hasOpenRange) return;
     const owner = this.#staleIn(tx, this.#rebuiltIn(tx)).find(({ tables }) => tables.has(table));
     const refusal = owner && refusalOf((name, at) => projectionPast.stale.check(name, at), table, tx.offset - 1);
-    if (refusal === undefined) return;
-    this.#refusal = refusal;
-    throw refusal;
+    if (refusal !== undefined) throw this.noteRefusal(refusal);
   }
 
   /**

@@ -2,4 +2,3 @@
 export { effects, events, projections, tables } from './mailing-store.js';
 export const projectionPast = 'recorded';
 export const erasures = ['not an option'];
-export const scrub = (text: string) => text.trim();

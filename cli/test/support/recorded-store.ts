@@ -2,7 +2,4 @@
 
 export { commands, events, tables } from '../../../test/support/servers/recorded-shop.js';
 
-/** A replay passes this option to its fork. */
-export const scrub = false;
-
 export const modulePath = import.meta.filename;

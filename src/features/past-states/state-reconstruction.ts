@@ -1,6 +1,9 @@
+import { canReadTable } from '../../codecs/evolution/incompatibilities.js';
+import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import { readableAt, type IndexRegistry } from '../../engine/indexes/index-registry.js';
 import type { TableIndex } from '../../engine/indexes/table-index.js';
 import type { HistorySettings } from '../../engine/history/retention.js';
+import { definitionsOf } from '../../engine/tables/engine-definitions.js';
 import { Engine } from '../../engine/tables/engine.js';
 import type { PinnedState } from '../../engine/views/view.js';
 import type { Feed, Listener } from '../../log/memory/feed.js';
@@ -8,11 +11,14 @@ import type { Steps } from '../../platform/async/steps.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import { checkReplayed } from '../../projections/past/refusals.js';
+import type { OpenSnapshot } from '../../projections/projections-feature.js';
 import { checkEngine } from '../consistency/check-engine.js';
-import { Checkpoints, type CheckpointParts } from './checkpoints.js';
+import { decodedRows } from '../snapshots/row-sources.js';
+import { LoadedState } from '../snapshots/snapshot-loader.js';
+import { Checkpoint, Checkpoints, type CheckpointParts } from './checkpoints.js';
 import type { PastTable } from './loader/past-table.js';
 import { sharedKeyError } from './loader/shared-keys.js';
-import type { StateSourceParts } from './loader/state-sources.js';
+import { paced, type StateSourceParts } from './loader/state-sources.js';
 import { TableCache } from './loader/table-cache.js';
 import { TableLoader } from './loader/table-loader.js';
 import { FoldCache } from './recomputed/fold-cache.js';
@@ -77,6 +83,25 @@ export class StateReconstruction implements Listener {
     for (const table of tables) engine.takeTable(table.engine, table.name);
     engine.trim(engine.version, Infinity);
     return { pinned, engine };
+  }
+
+  /** Opens a snapshot beside the log, for a build that starts there. @throws `Damaged`, `SchemaIncompatible` */
+  *openSnapshot(offset: number, pacer: Pacer): Steps<OpenSnapshot> {
+    const { parts } = this;
+    const snapshot = new Checkpoint(offset, yield* parts.retained.archive!.snapshot(offset, pacer), parts.codec);
+    const current = parts.schema(definitionsOf(parts.engine));
+    const mapping = SchemaMapping.of(snapshot.schema, current);
+    // Another release than the writer of that state may have saved the snapshot, without some values of projections.
+    const isLossy = yield* parts.projectionPast.replays.isLossy(mapping, offset, pacer);
+    const options = { current, guards: parts.guards, stateHash: false, allowsDuplicates: true };
+    return {
+      isLossy,
+      canRead: (table) => canReadTable(mapping, table),
+      load: (engine, tables) => {
+        const rows = decodedRows(snapshot, current, (table) => tables.has(table));
+        return paced(LoadedState.ofRows(rows, engine, options), pacer);
+      },
+    };
   }
 
   /** @throws `NestedTransaction` if a callback of a table definition starts a load within a synchronous one */

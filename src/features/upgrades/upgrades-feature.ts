@@ -2,9 +2,9 @@ import type { Releases } from '../../codecs/schema-history/releases.js';
 import type { StoreParts } from '../../core/store-parts.js';
 import { recordUpgradeFacts } from '../../log/system-catalog/upgrade-facts.js';
 import { setUpgradeStatus } from '../../log/system-catalog/upgrade-progress.js';
+import type { RebuilderParts } from '../../projections/projection-rebuilder.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
 import type { ExpiryParts } from '../expiry/expiry-feature.js';
-import type { ProjectionParts } from '../../projections/projections-feature.js';
 import type { ReferenceParts } from '../references/references-feature.js';
 import type { ReleaseOrderSettings } from '../release-order/release-order-feature.js';
 import type { UpgradeDefinition } from './upgrade.js';
@@ -18,7 +18,7 @@ export interface UpgradeSettings extends Pick<ReleaseOrderSettings, 'releaseOrde
 }
 
 type Needed = StoreParts & { readonly settings: UpgradeSettings };
-export type UpgradeParts = PastStateParts & ProjectionParts & ReferenceParts & ExpiryParts & Needed;
+export type UpgradeParts = PastStateParts & RebuilderParts & ReferenceParts & ExpiryParts & Needed;
 
 /** A new store has nothing to upgrade, so its first batch records the upgrades as done. */
 export function addUpgrades({ transactions, settings: { upgrades, releases } }: Needed): void {

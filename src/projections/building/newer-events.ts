@@ -14,17 +14,26 @@ export function lacksFolds(definition: ProjectionDefinition, { releases }: Depen
   return releases !== undefined && newerFoldedBy(releases, definition).size > 0;
 }
 
+/** The type of an event in a batch that only a newer release folds in this projection. */
+export function newerEventIn(
+  definition: ProjectionDefinition,
+  { events }: AnyBatch,
+  { releases }: DependencySources,
+): string | undefined {
+  const omitted = releases && omittedFrom(events);
+  return omitted && [...newerFoldedBy(releases, definition)].find(([id]) => omitted.typeIds.has(id))?.[1];
+}
+
 /** Call before a batch is folded again. @throws `ProjectionStale` with the reason `ReleaseTooOld` */
 export function refuseNewerEvents(
   group: readonly ProjectionDefinition[],
-  { offset, events }: AnyBatch,
-  { releases }: DependencySources,
+  batch: AnyBatch,
+  store: DependencySources,
 ): void {
-  const omitted = releases && omittedFrom(events);
-  if (omitted === undefined) return;
   for (const definition of group) {
-    const [, event] = [...newerFoldedBy(releases!, definition)].find(([id]) => omitted.typeIds.has(id)) ?? [];
+    const event = newerEventIn(definition, batch, store);
     if (event === undefined) continue;
+    const { offset } = batch;
     const { name: projection } = definition;
     const message =
       `this release cannot compute the projection ${projection}, because batch ${offset} has an event of the type ` +

@@ -9,6 +9,10 @@ export interface Obstacle {
   readonly cause: string;
 }
 
+// The two ways past the lack of the first batches.
+export const FROM_RETAINED = "To build it from the oldest retained snapshot, give it `from: 'retained'`";
+export const KEEP_ROWS = 'If the change is meant only for new batches, give the projection `keepRows: true`';
+
 interface Options {
   /** False if the log lacks its first batches. Default: true, for a caller that sees to its input itself. */
   readonly hasWholeLog?: boolean;

@@ -99,6 +99,11 @@ export function rebuiltBy({ meta, sequences }: Pick<AnyBatch, 'meta' | 'sequence
   return typeof name === 'string' && projectionStatus(sequences, name) === 'current' ? name : undefined;
 }
 
+/** For the batch of a rebuild that has begun with the rows of an earlier state: the offset of that state. */
+export function startOfBuild({ meta }: Pick<AnyBatch, 'meta'>): number | undefined {
+  return typeof meta['after'] === 'number' ? meta['after'] : undefined;
+}
+
 /** Corrects the versions in a loaded snapshot, so that a projection has one only if its stored tables are usable. */
 export function settleVersions(state: SnapshotVersions, projections: readonly ProjectionDefinition[]): void {
   adoptReplacedTables(state, projections);

@@ -10,7 +10,7 @@ import { MemoirError } from '../../platform/errors.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
 import { DependencyRecord, type DependencySources } from './dependency-record.js';
 
-/** Call before a projection is folded again, or before the scrub may do that. @throws `SchemaIncompatible` */
+/** Call before a projection is folded again, or before a verification may do that. @throws `SchemaIncompatible` */
 export function checkRefold(projection: ProjectionDefinition, store: DependencySources, sequences: Sequences): void {
   const { releases } = store;
   if (releases === undefined || storedVersion(sequences, projection.name) !== projection.version) return;

@@ -28,7 +28,7 @@ export function replaceTables(
     else replaceRows(tx, tx.engine.tables.get(name)!, rebuilt.engine.tables.get(name)!);
   }
   projector.recordVersions(tx, definition.name);
-  // Tells `planRelease` and the search for changed folds that these rows were rebuilt, not folded from this batch.
+  // Tells `planRelease` and the verification that these rows were rebuilt, not folded from this batch.
   for (const { name } of group.slice(1)) tx.recordSequence(...backfillEntry(name, 'done'));
   return projector.fold(tx, tx.engine.changes(changeOf), [], group);
 }

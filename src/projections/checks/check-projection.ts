@@ -6,11 +6,12 @@ import { runStepsNow } from '../../platform/async/steps.js';
 import { MemoirError } from '../../platform/errors.js';
 import { SYNC } from '../../platform/scheduling/pacer.js';
 import { isFoldError } from '../building/fold-retry.js';
+import { checkedLogOf } from '../building/log-input.js';
 import { upstreamOf } from '../building/projection-versions.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
 import type { ProjectionParts } from '../projections-feature.js';
 import { differenceText, type Difference } from '../row-differences.js';
-import { checkOfHead, inputOfLog, type Check, type CheckedLog } from './check-input.js';
+import { checkOfHead, type Check } from './check-input.js';
 import { compareProjection, differencesFrom } from './compare-projection.js';
 import { refoldLog } from './refold.js';
 import { lacksOnlyBatches, skippedProjection } from './skipped-projections.js';
@@ -26,12 +27,7 @@ export function checkProjection(
   source = owner,
 ): Skipped | undefined {
   const { retained, projector } = source;
-  const log: CheckedLog = {
-    floor: retained.floor,
-    retainedFrom: retained.retainedFrom,
-    read: (last, selection) => inputOfLog(retained.reader(SYNC, undefined, selection), last),
-  };
-  const check = checkOfHead({ definition, owner, source, log });
+  const check = checkOfHead({ definition, owner, source, log: checkedLogOf(retained, SYNC) });
   if (definition.from === 'rows') return checkFromRows(check);
   const isReader = upstreamOf(projector?.definitions ?? [], [definition]).length > 0;
   try {

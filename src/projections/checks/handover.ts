@@ -2,13 +2,13 @@ import type { Steps } from '../../platform/async/steps.js';
 import type { Upstream } from '../chains/upstream.js';
 import type { LastingRun } from '../definition/pipeline-contract.js';
 import type { Check } from './check-input.js';
-import { compareProjection, reproducesUpstream, type Comparison } from './compare-projection.js';
+import { reproducesUpstream, type Comparison } from './compare-projection.js';
 
 /**
- * As `compareProjection`. If the rows of a pipeline are right, the store's transactions continue with the lasting
+ * Runs a comparison. If the rows of a pipeline are right, the store's transactions continue with the lasting
  * subscription of the comparison, because a new one could not check their first batch.
  */
-export function* compareAndHandOver(check: Check): Steps<Comparison> {
+export function* handingOver<C extends Comparison>(check: Check, compare: (check: Check) => Steps<C>): Steps<C> {
   const { definition, owner, last } = check;
   const newest: { lasting?: LastingRun | undefined; upstream?: Upstream | undefined } = {};
   const onSearched = (lasting: LastingRun | undefined, upstream: Upstream | undefined): void => {
@@ -16,7 +16,7 @@ export function* compareAndHandOver(check: Check): Steps<Comparison> {
     Object.assign(newest, { lasting, upstream });
   };
   try {
-    const comparison = yield* compareProjection({ ...check, onSearched });
+    const comparison = yield* compare({ ...check, onSearched });
     const { lasting } = newest;
     if (lasting === undefined || comparison.skipped !== undefined || comparison.differences.length > 0)
       return comparison;

@@ -21,6 +21,8 @@ type Parts = Pick<StoreParts, Used> & { readonly settings: StoreParts['settings'
 export class HiddenStates {
   /** For the store's transactions. */
   readonly search: StateSearch;
+  /** Called when hidden state fails a transaction. */
+  onFailedTransaction: (() => void) | undefined;
   readonly #parts: Parts;
   readonly #refused: RefusedReads;
   readonly #projector: () => Projector;
@@ -94,6 +96,7 @@ export class HiddenStates {
     if (this.#parts.settings.machine !== undefined) return this.refuseReads(found, definitions);
     const definition = definitions.find(({ name }) => name === found.projection)!;
     if (!this.#isAllInput(definition, found.offset!, inputs)) this.refuseReads(found, definitions);
+    this.onFailedTransaction?.();
     failBatch(found);
   }
 

@@ -1,5 +1,5 @@
 import type { Skipped } from '../../log/history/skipped.js';
-import type { CheckedLog } from './check-input.js';
+import type { CheckedLog } from '../building/log-input.js';
 
 /** @param why the clause that follows "the projection <name>, " in the message */
 export function skippedProjection(name: string, reason: Skipped['reason'], why: string): Skipped {
@@ -8,6 +8,10 @@ export function skippedProjection(name: string, reason: Skipped['reason'], why: 
 
 export function skippedForUpstream(name: string): Skipped {
   return skippedProjection(name, 'Stale', 'since the log does not reproduce the rows of a projection that it reads');
+}
+
+export function skippedForMigration(name: string): Skipped {
+  return skippedProjection(name, 'Migrated', 'whose rows `migrate` converts');
 }
 
 export function skippedForBatches(name: string, { floor, retainedFrom }: CheckedLog): Skipped {

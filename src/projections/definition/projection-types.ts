@@ -61,7 +61,8 @@ export interface KeepRowsOption {
   /**
    * Set it if a change of the folds is meant only for new batches. The rows are then kept through a rebuild of a source
    * and a change of the input, and no other store or past state recomputes them. An erasure must name them in
-   * `eraseIn` or `keep`. Neither the scrub, the plan nor `check()` compares them with a new fold.
+   * `eraseIn` or `keep`. Neither an opening store, the plan nor `check()` compares them with a new fold, so a
+   * start takes no time for them, however long the log is.
    * They are still rebuilt for a new `version` or option, and after a release without the projection has written.
    * Default: false.
    */
@@ -73,9 +74,9 @@ export interface ProjectionSources<S extends Tables, E extends Events> extends K
   /** The name of the projection, which must be unique in the store. */
   readonly name: string;
   /**
-   * A new number rebuilds the projection without a comparison. The scrub repairs changed folds without it, so you need
-   * it only where the scrub cannot compare: with `keepRows`, `createFsm`, or a `migrate` step for the projection's
-   * table. Default: 1.
+   * A new number rebuilds the projection without a comparison. A store that opens finds changed folds without it, so
+   * you need it only where memoir cannot compare: with `keepRows`, `createFsm`, a `migrate` step for the projection's
+   * table, or a change that only deleted batches would show. Default: 1.
    *
    * After a rollback, the previous release rebuilds its own version of the projection. It cannot do so if the newer
    * release has folded events of a type that the previous release lacks. It then continues the stored rows if they have
@@ -104,13 +105,17 @@ export interface ProjectionSources<S extends Tables, E extends Events> extends K
    * `'rows'` folds each row of its sources as if it had just been inserted. This is faster and needs no old batches,
    * but is correct only if there are no folds of events, and the result depends only on the current rows.
    *
+   * `'retained'` is like `'log'` as long as the log has its first batch. After that, a build takes the projection's
+   * rows from the oldest snapshot, or no rows if the snapshot has none that fit, and folds the later batches. The result
+   * is then not what the whole log would give. With `'log'`, a store that needs such a build refuses to open.
+   *
    * A reader of a rebuilt projection that cannot be rebuilt itself folds the changed rows instead, and warns with
-   * `ReaderNotRebuilt`. If its rows are wrong then, the scrub repairs them.
+   * `ReaderNotRebuilt`. If its rows are wrong then, they are repaired if possible.
    *
    * After a rollback, or if the table loses a field, the batch of a rebuild also lists the unchanged rows. If only
    * those exceed the log's limit, the writer warns with `RebuildTooLarge`, and saves a snapshot instead.
    */
-  readonly from?: 'log' | 'rows';
+  readonly from?: 'log' | 'retained' | 'rows';
   /**
    * The names of the indexes that the folds read, by table. These indexes cannot be dropped, and the projection is
    * rebuilt if their definitions change. Default: the indexes whose names appear in the source code of the folds.

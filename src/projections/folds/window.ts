@@ -35,9 +35,11 @@ export interface WindowOptions<N extends string, E extends Events, M> extends Ke
   readonly measures: M;
   /** Increase it when you change the definition, so that results of the old one are not reused. Default: 1. */
   readonly version?: number;
+  /** `'retained'` allows a build although the log has deleted its first batches, as for `projection`. Default: `'log'`. */
+  readonly from?: 'log' | 'retained';
 }
 
-const OPTIONS = ['name', 'of', 'every', 'keep', 'measures', 'version', 'keepRows'];
+const OPTIONS = ['name', 'of', 'every', 'keep', 'measures', 'version', 'from', 'keepRows'];
 
 /**
  * Defines a projection that aggregates events of one type in tumbling windows (of equal length), by the commit time of
@@ -75,7 +77,8 @@ export function window<
   R = TypeOf<E[keyof E]>,
 >(options: WindowOptions<N, E, M>): Projection<FoldedTable<N, Windowed<R, M>, number>, Readonly<Record<never, never>>> {
   checkProjectionOptions('window', options, OPTIONS);
-  const { name, of, every, keep = Infinity, version = 1, keepRows = false } = options;
+  const { name, of, every, keep = Infinity, version = 1, from = 'log', keepRows = false } = options;
+  if (!['log', 'retained'].includes(from)) throw invalid('from', `must be 'log' or 'retained', got ${show(from)}`);
   if (!Number.isSafeInteger(every) || every < 1)
     throw invalid('every', `must be a whole number of milliseconds from 1, got ${show(every)}`);
   if (keep !== Infinity && (!Number.isSafeInteger(keep) || keep < 1))
@@ -106,7 +109,7 @@ export function window<
     results.put({ start, ...resultsAfter(measures, previous, state, data) });
   };
   return readyMadeProjection(
-    { name, version, keepRows, events: of, tables, indexes: {}, on: { [type]: fold } },
+    { name, version, from, keepRows, events: of, tables, indexes: {}, on: { [type]: fold } },
     { ...measureParameters(measures, fields, { every }), details: keep, constants: keep },
   );
 }

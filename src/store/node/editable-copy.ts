@@ -51,7 +51,7 @@ export function openEditableCopy(settings: FullSettings, plan: LogPlan, copy: Fo
       history: historySource(copy, log, () => Promise.resolve()),
       erase: (row, options, mirrors) => eraseRow(parts, writer.erasureLog!, row, options, mirrors),
       async finish({ command, indexMin, skipped = 0, sequences, dropsHistory }) {
-        if (dropsHistory === true && parts.rebuilds.needsWholeLog) {
+        if (dropsHistory === true && parts.rebuilds.needsOldestBatches(parts.retained.retainedFrom)) {
           const message = "a projection is yet to be built from the backup's history: keep that history";
           throw new MemoirError('OptionInvalid', message, { path: 'keepHistory' });
         }

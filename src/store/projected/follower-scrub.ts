@@ -8,23 +8,28 @@ import { Engine } from '../../engine/tables/engine.js';
 import { stampWithSources, whenNotErasing } from '../../features/erasure/refolding/followers.js';
 import { forEachInSlices } from '../../features/erasure/storage/history.js';
 import { SlicedRead } from '../../features/past-states/sliced-read.js';
-import { captureState } from '../../features/scrub/scrubbed-state.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { detached } from '../../platform/async/async-context.js';
 import type { SerialQueue } from '../../platform/async/serial-queue.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { hasRoomForCopy } from '../../platform/runtime/heap.js';
+import { inputOfLog, type CheckedLog } from '../../projections/building/log-input.js';
 import { isMigrated } from '../../projections/building/obstacles.js';
 import { buildAborted } from '../../projections/building/online-build.js';
 import { StandaloneProjection, tablesForFollower } from '../../projections/building/standalone-projection.js';
 import { sourceBatches } from '../../projections/chains/source-batches.js';
-import { inputOfLog, type CheckedLog } from '../../projections/checks/check-input.js';
+import { captureState } from '../../projections/checks/captured-state.js';
 import { compareProjection, differencesFrom } from '../../projections/checks/compare-projection.js';
-import { type Finding, findingOf, reportRepair } from '../../projections/checks/fold-changed.js';
+import { describeDifferences } from '../../projections/checks/verify-projection.js';
 import type { ProjectionDefinition } from '../../projections/definition/projection.js';
 import { canBuild } from '../../projections/new-build.js';
+import { differenceWithValues } from '../../projections/row-differences.js';
 import type { ProjectedStart } from './projection-start.js';
+
+interface Finding {
+  readonly differences: readonly string[];
+}
 
 interface Scrubbed {
   /** The projection folds nothing while other work of this queue runs. */
@@ -41,7 +46,6 @@ export class FollowerScrub {
   failure: MemoirError | undefined;
   readonly #start: ProjectedStart;
   readonly #scrubbed: Scrubbed;
-  readonly #hasOtherCode: boolean;
   /** Identifies the scrub that runs. */
   #running: object | undefined;
   /** Only the rows of a snapshot are repaired. After a correction, a new fold can differ while the sources change. */
@@ -50,18 +54,17 @@ export class FollowerScrub {
   constructor(start: ProjectedStart, scrubbed: Scrubbed) {
     this.#start = start;
     this.#scrubbed = scrubbed;
-    this.#hasOtherCode = start.start.hasOtherCode === true;
   }
 
   get isAwaited(): boolean {
-    return this.#running !== undefined && (this.#hasOtherCode || this.#start.source.scrub.code.isLogShort);
+    return this.#running !== undefined;
   }
 
   begin(definition: ProjectionDefinition, isOfSnapshot = true): void {
     const { source, older, parts } = this.#start;
     this.cancel();
     this.#isOfSnapshot = isOfSnapshot;
-    if (!source.settings.scrub || !parts.streams.isOpen || parts.log.head === 0) return;
+    if (!parts.streams.isOpen || parts.log.head === 0) return;
     const isUseful = definition.pipeline === undefined ? this.#isComparable(definition) : definition.from === 'log';
     if (!isUseful || !hasRoomForCopy()) return;
     if (canBuild(source, older, definition)) {
@@ -114,7 +117,12 @@ export class FollowerScrub {
     check();
     if (!this.#isComparable(definition)) return;
     await this.#scrubbed.rebuild().then(
-      () => reportRepair(this.#start.source, finding),
+      () =>
+        this.#start.source.settings.warn(
+          'ProjectionRepaired',
+          { projection: definition.name },
+          () => `the projection ${definition.name} is folded again: ${describeDifferences(finding.differences)}`,
+        ),
       (error: unknown) => void (this.failure = error as MemoirError),
     );
   }
@@ -130,7 +138,7 @@ export class FollowerScrub {
       };
       const state = { ...captureState(parts, undefined, definition, pacer), source, log };
       const { differences, skipped } = yield* compareProjection(state);
-      return findingOf(definition.name, state.last.offset, skipped ? [] : differences);
+      return { differences: skipped ? [] : differences.map(differenceWithValues) };
     });
   }
 
@@ -156,7 +164,7 @@ export class FollowerScrub {
         check();
         // Operators that cache other rows must not continue with these.
         if (differences.length === 0 && definition.pipeline !== undefined) this.#scrubbed.adopt(state);
-        return findingOf(definition.name, parts.log.head, differences);
+        return { differences: differences.map(differenceWithValues) };
       });
     } finally {
       release();

@@ -142,13 +142,11 @@ export const SCENARIOS = {
   },
 
   async 'repair a forgotten version'(site) {
-    const states = () => new Set(site.stores().map((store) => store.stats().scrub?.[0]?.state));
     await site.deploy({ ...shop, projections: [ordered()] });
     for (const amount of [1, 20]) await site.run('order', ada(amount));
 
     const changed = await site.deploy({ ...shop, projections: [ordered({ totalMin: 10 })] });
-    await expect.poll(states).toEqual(new Set(['verified']));
-    expect(changed.now().ordered.get('ada')).toMatchObject(ada(20));
+    await expect.poll(() => changed.now().ordered.get('ada')).toMatchObject(ada(20));
   },
 
   async 'add a projection of past events'(site) {

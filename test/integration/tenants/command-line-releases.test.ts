@@ -21,6 +21,7 @@ import { sender } from '../../support/servers/recorded-shop.js';
 import { deployer, scheduleIn, upgradeOf, useSets, write } from '../../support/stores/deployed-stores.js';
 import { openRelease, put, rowsOf, rowsWith, text } from '../../support/stores/releases.js';
 import { until } from '../../support/stores/teams.js';
+import { unverified } from '../../support/projections/verification.js';
 
 const { url } = useSets();
 
@@ -293,8 +294,8 @@ describe.each(KINDS)('memoir plan for all stores in %s', (_, newSet) => {
     await deploy({ ...next, projections: copiesIn(1, chain) }, ['acme'], put('orders', { id: 'o1', release: 0 }));
     const { out } = await memoir('plan', ...data, ...definitions(next));
     expect(out.match(/(?<=builds the projection ).*/g)).toEqual(['a', 'b', 'c']);
-    // Each fold writes its release into the rows, so the scrub would also rebuild `other`.
-    const built = await deploy({ ...next, scrub: false }, ['acme'], (store) => builtBy(2, store.now()));
+    // Each fold writes its release into the rows, so a verification would also rebuild `other`.
+    const built = await unverified(() => deploy(next, ['acme'], (store) => builtBy(2, store.now())));
     expect(built).toEqual([['a', 'b', 'c']]);
   });
 

@@ -1,7 +1,6 @@
 import { z } from 'zod';
 
-import { event, table, valueProjection, type DurableStore, type ScrubStats } from '../../../src/entries/index.js';
-import { eventually } from '../async/eventually.js';
+import { event, table, valueProjection, type DurableStore } from '../../../src/entries/index.js';
 
 export const Order = z.object({ id: z.int(), net: z.number(), tax: z.number() });
 export type Order = z.infer<typeof Order>;
@@ -11,7 +10,6 @@ export const events = { Refunded: event(z.object({ net: z.number() }), { persona
 export const net = (order: Order): number => order.net;
 export const gross = (order: Order): number => order.net + order.tax;
 
-/** The text of its folds is the same whatever it is given. */
 export const revenue = (amount = net, { version = 1, fee = 0, source = orders, keepRows = false } = {}) =>
   valueProjection({
     name: 'revenue',
@@ -47,15 +45,6 @@ export async function padLog(given: object, head: number): Promise<void> {
   const store = given as DurableStore<{ orders: typeof orders }>;
   const append = () => store.transact(() => undefined, { evenEmpty: true });
   while (store.head < head) await Promise.all(Array.from({ length: Math.min(5000, head - store.head) }, append));
-}
-
-/** Waits until no projection of a store is pending, and returns the results. */
-export function scrubbed(store: { stats(): { readonly scrub?: readonly ScrubStats[] } }) {
-  return eventually(() => {
-    const { scrub = [] } = store.stats();
-    if (scrub.some(({ state }) => state === 'pending')) throw new Error('the scrub has not ended');
-    return scrub;
-  });
 }
 
 /** Drops the first segments of a folder. Their files stay for a minute, unless `log.compact` follows. */

@@ -10,12 +10,13 @@ const Moved = event(Move, { personal: [] });
 const tables = { levels: table(Move, { primaryKey: 'sku' }) };
 
 export interface StockRelease {
-  /** A constant of the fold, so that its text stays the same. */
+  /** A constant of the fold. */
   readonly factor?: number;
   /** Defines and folds the event type `Restocked`. */
   readonly restocks?: boolean;
   readonly version?: number;
   readonly keepRows?: boolean;
+  readonly from?: 'log' | 'retained';
   readonly isPipeline?: boolean;
 }
 
@@ -24,13 +25,14 @@ export function stockOf({
   restocks = false,
   version = 1,
   keepRows = false,
+  from = 'log',
   isPipeline,
 }: StockRelease = {}) {
   const events = { Received: Moved, ...(restocks && { Restocked: Moved }) } as Record<
     'Received' | 'Restocked',
     typeof Moved
   >;
-  const common = { name: 'levels', version, keepRows, events, tables } as const;
+  const common = { name: 'levels', version, keepRows, from, events, tables } as const;
   const next = (row: t.TypeOf<typeof Move> | undefined, { data }: { data: t.TypeOf<typeof Move> }) => ({
     sku: data.sku,
     qty: (row?.qty ?? 0) + factor * data.qty,

@@ -89,7 +89,6 @@ export class MergedLife {
       stateHash: this.stateHash,
       streamsAsState: ['state-'],
       timers: 'manual',
-      scrub: false,
       clock: () => this.#now,
       onError: (error: MemoirError) => void errors.push(error),
     };

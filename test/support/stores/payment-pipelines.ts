@@ -85,7 +85,6 @@ interface Options {
   readonly projections?: readonly ReturnType<typeof totalsOf>[];
   readonly mode?: 'development' | 'production';
   readonly keep?: { readonly batches: number };
-  readonly scrub?: boolean;
 }
 
 export function paymentStore(options: Options = {}) {

@@ -44,8 +44,13 @@ it('a rebuild above the limit of transactions reaches every reader and copy, and
   await using store = await openStore({ ...options, projections: empty, log: logOf('letters', { rebuildBytesMax }) });
   await store.transact(joining(1, USERS));
   await store.transact((tx) => tx.users.insert({ id: 1, email: 'ada@example.org' }));
-  // With the scrub, it would fold the rows itself.
-  await using reader = await openStore({ ...options, log: logOf('letters'), readOnly: true, scrub: false });
+  // By default, it would fold the rows itself.
+  await using reader = await openStore({
+    ...options,
+    log: logOf('letters'),
+    readOnly: true,
+    projectionPast: 'recorded',
+  });
   using replica = openReplica({ tables, events, projections, mode: 'production' });
   const copy = mirror(store, { postgres: pool, schema: 'reports', tables: ['offers'] });
   const texts = new Map<number, string | undefined>();

@@ -151,7 +151,7 @@ export const pipelines = feature({
   settings: (random) => ({ counter: random.pick(NAMES), hasSource: random.bool(0.5) }),
   start(world, tookEffect, { counter, hasSource }) {
     const running = new Map<Name, ProjectedStore<Tables>>();
-    /** The pipeline of events in the background. Only this one resumes from its snapshot, with a scrub. */
+    /** The pipeline of events in the background. Only this one resumes from its snapshot. */
     let sums: ProjectedStore<Tables> | undefined;
     /** An erasure could not fold the events again, so that the sums may include erased amounts. */
     let isInexact = false;

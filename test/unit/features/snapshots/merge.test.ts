@@ -53,7 +53,7 @@ describe('a merge', () => {
     await using store = await open();
     expect(added.mock.calls.length).toBeGreaterThan(20);
     expect(store.head).toBe(20);
-    expect(store.stats().scrub).toMatchObject([{ state: 'verified' }]);
+    expect(store.read(revenue().read)).toBe(2000);
   });
 
   it('falls back to the refusal of rows that violate a new unique index', async () => {

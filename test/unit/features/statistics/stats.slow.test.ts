@@ -214,7 +214,6 @@ describe('the cost of stats', () => {
     const { tables: counted } = statsOf({
       settings: { clock: () => 0 },
       rebuilds: { stats: () => [] },
-      scrub: { stats: () => [] },
       timerQueue: { isUsed: false, due: () => [] },
       engine,
       log,

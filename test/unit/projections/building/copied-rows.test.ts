@@ -53,6 +53,7 @@ const whenWriter = (store: Store) => expect.poll(() => Reflect.get(store, 'role'
 /** Runs a release, and returns its top rows and its head at the start. */
 async function deploy(log: LogPlan, release: typeof plain, work?: (store: Store) => Promise<unknown>, options = {}) {
   await using store = await open(log, release, options);
+  if ('rebuild' in options) await store.waitForRebuilds();
   const found = { top: store.read(topIn), head: store.head };
   await work?.(store);
   return found;
@@ -186,9 +187,9 @@ it('a process that waits to take over says that `topN` has other fields, and bla
   await addNote(writer);
   const reasons: unknown[] = [];
   await using next = await open(log, renamed, { onError: ({ reason }: MemoirError) => reasons.push(reason) });
-  expect([reasons, next.stats().scrub]).toMatchObject([['VersionDiffers'], [{ reason: 'Stale' }]]);
+  expect(reasons).toEqual(['VersionDiffers']);
+  expect(() => next.read(topIn)).toThrow(expect.objectContaining({ code: 'ProjectionStale' }));
   await writer.close();
   await whenWriter(next);
-  await expect.poll(() => next.stats().scrub).toMatchObject([{ state: 'verified' }]);
   expect([reasons, next.read(topIn)]).toEqual([['VersionDiffers'], [{ ...ada, text: 'call' }]]);
 });

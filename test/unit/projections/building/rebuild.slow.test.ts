@@ -154,8 +154,7 @@ describe('rebuild', () => {
         on: { Paid: (sum) => (counts.folds++, sum + 1) },
       });
     const log = medium.plan({ keep: { batches: 3 } });
-    // The scrub would fold too, in longer slices of its own.
-    const store = await openStore({ ...options, log, retain: 'all', projections: [counting(1)], scrub: false });
+    const store = await openStore({ ...options, log, retain: 'all', projections: [counting(1)] });
     const pays = Array.from({ length: 2000 }, () =>
       store.transact((tx) => tx.emit('Paid', { customer: 'ada', cents: 1 })),
     );

@@ -11,6 +11,7 @@ import {
 import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 import { amounts, audit, bids, events, prices, tables, wealth } from '../../../support/projections/auctions.js';
 import { eraseAsAdvised } from '../../../support/stores/erase-as-advised.js';
+import { unverified } from '../../../support/projections/verification.js';
 
 const chain = (source = prices(), shape = {}) => [wealth(), source, bids(1, shape), audit()] as const;
 const offer = (n: number) => ({ item: 'lamp', person: 'ada', n });
@@ -134,7 +135,7 @@ describe('a projection that reads another', () => {
       tables: { picky: amounts },
       on: { Bid() {} },
     });
-    const store = await open([prices(), idle], { scrub: false });
+    const store = await unverified(() => open([prices(), idle]));
     expect(() => store.check()).toThrow(expect.objectContaining({ reason: 'ProjectionDiffers', projection: 'picky' }));
   });
 });
@@ -163,7 +164,7 @@ describe('a source whose rows the log does not reproduce', () => {
 
   it('is folded with its current definition if that has changed without its version', async () => {
     const { open, warnings } = await auction([prices()]);
-    const store = await open([wealth(), prices(1, { factor: 2 })], { scrub: false });
+    const store = await unverified(() => open([wealth(), prices(1, { factor: 2 })]));
     const report = await store.project(bids());
     expect(report.now().bids.get('lamp')?.n).toBe(64);
     await report.waitFor((await store.transact((tx) => tx.emit('Bid', offer(2)))).offset);

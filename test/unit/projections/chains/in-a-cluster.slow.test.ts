@@ -5,7 +5,6 @@ import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 
 import { createFsm } from '../../../../src/fsm/create-fsm.js';
-import { scrubbed } from '../../../support/projections/revenue.js';
 import { hashesOf, testCluster, type TestNode } from '../../../support/state-machines/nodes.js';
 
 const Card = z.object({ id: z.string(), points: z.number() });
@@ -40,7 +39,7 @@ function releaseOf(release: number) {
   });
   const top = topN({ name: 'top', version, of: tables, index: 'byPoints', n: 1 });
   const commands = { add: commandOn(tables)(row, (tx, card) => void tx.cards.put(card)) };
-  return { release, tables, commands, projections: [source, reader, top], scrub: false };
+  return { release, tables, commands, projections: [source, reader, top] };
 }
 
 function derivedRows(db: unknown): unknown[] {
@@ -110,7 +109,7 @@ function chainOf(release: number, from: 'rows' | 'log' = 'rows') {
       },
     });
   const projections = [priced, peakOf('peak', 'priced'), peakOf('top', 'peak')];
-  return { release, tables: cards, commands: { add }, projections, scrub: false };
+  return { release, tables: cards, commands: { add }, projections };
 }
 
 function peaks(db: unknown): unknown[] {
@@ -146,10 +145,8 @@ it.each([
 it.each([{}, { rebuild: 'online' }])('keeps the readers in `skipBackfill` for good, with %j', async (options) => {
   const reports: string[] = [];
   const onError = ({ message }: Error) => void reports.push(message);
-  const { node } = await upgraded('log', { ...options, skipBackfill: ['peak', 'top'], scrub: true, onError });
+  const { node } = await upgraded('log', { ...options, skipBackfill: ['peak', 'top'], onError });
   await node.waitForRebuilds();
-  await scrubbed(node.store);
-  expect(node.store.stats().scrub!.map(({ reason }) => reason)).toEqual([undefined, 'NoBackfill', 'NoBackfill']);
   expect(await node.read(peaks)).toEqual([500, 500]);
   expect(reports.join()).toContain('`skipBackfill` has skipped the build of peak');
   expect(reports.join()).not.toContain('first batches');

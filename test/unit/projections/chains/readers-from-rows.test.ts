@@ -14,6 +14,7 @@ import {
 import { backfillsIn } from '../../../../src/log/system-catalog/projection-dependencies.js';
 import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
 import { amounts, tables, wealth } from '../../../support/projections/auctions.js';
+import { unverified } from '../../../support/projections/verification.js';
 
 /** Adds up the wealth. With `factor`, it stands for a reader whose stored rows are wrong. */
 const total = ({ factor = 1, refused = NaN } = {}) =>
@@ -87,7 +88,7 @@ describe.each(Object.entries(WAYS))('after %s, a reader from rows', (_, totalAft
 
   it('folds the difference with a warning if its build fails', async () => {
     const data = await written();
-    const sum = await totalAfter(data, [wealth(2), total({ refused: 10 })]);
+    const sum = await unverified(() => totalAfter(data, [wealth(2), total({ refused: 10 })]));
     expect([sum, data.kept()]).toEqual([505, ['ReaderNotRebuilt total']]);
   });
 

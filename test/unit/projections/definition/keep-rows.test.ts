@@ -57,7 +57,6 @@ describe.each(Object.entries(KINDS))('keepRows of %s', (_, define) => {
     [{ keepRows: 'yes' }, 'keepRows'],
     [{ keepRows: null }, 'keepRows'],
     [{ keepRow: true }, 'keepRow'],
-    [{ scrub: false }, 'scrub'],
   ])('is refused as %j', (given, path) => {
     expect(() => define(given)).toThrow(expect.objectContaining({ code: 'DefinitionInvalid', path }));
   });

@@ -4,8 +4,10 @@ import { expect, it } from 'vitest';
 import { FORK_LINK } from '../../../../src/features/merge/fork-link.js';
 import { runStepsNow } from '../../../../src/platform/async/steps.js';
 import { SYNC } from '../../../../src/platform/scheduling/pacer.js';
-import { checkOfHead, inputOfLog } from '../../../../src/projections/checks/check-input.js';
-import { compareAndHandOver } from '../../../../src/projections/checks/handover.js';
+import { checkedLogOf } from '../../../../src/projections/building/log-input.js';
+import { checkOfHead } from '../../../../src/projections/checks/check-input.js';
+import { compareProjection } from '../../../../src/projections/checks/compare-projection.js';
+import { handingOver } from '../../../../src/projections/checks/handover.js';
 import { internalsOf } from '../../../../src/store/internals.js';
 import { errorOf } from '../../../support/assertions/thrown-errors.js';
 import {
@@ -23,8 +25,8 @@ async function watched(pipe: Pipe) {
   const parts = internalsOf(fork)[FORK_LINK]!.parent;
   const definition = parts.projector!.definitions[0]!;
   const handOver = (): void => {
-    const log = { floor: 1, retainedFrom: 1, read: (last: number) => inputOfLog(parts.retained.reader(SYNC), last) };
-    runStepsNow(compareAndHandOver(checkOfHead({ definition, owner: parts, source: parts, log })));
+    const log = checkedLogOf(parts.retained, SYNC);
+    runStepsNow(handingOver(checkOfHead({ definition, owner: parts, source: parts, log }), compareProjection));
   };
   return { store, pay, handOver, watch: parts.projector!.watchOf(definition)! };
 }

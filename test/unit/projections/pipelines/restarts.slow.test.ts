@@ -7,21 +7,10 @@ import { describe, expect, it } from 'vitest';
 import { sharedLog } from '../../../../src/storage/blocks/shared-log.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
-import {
-  events,
-  keyed,
-  seeded,
-  tables,
-  totalsOf,
-  unseeded,
-  users,
-  type Pipe,
-} from '../../../support/stores/payment-pipelines.js';
+import { events, keyed, seeded, tables, totalsOf, unseeded, users } from '../../../support/stores/payment-pipelines.js';
+import { unverified } from '../../../support/projections/verification.js';
 
 const failed = { code: 'ProjectionFailed', reason: 'HiddenState' };
-
-/** Pipelines with the same text. */
-const calling = (pipe: Pipe) => totalsOf((input) => pipe(input));
 
 function inFolder() {
   const dir = testFolder();
@@ -74,24 +63,25 @@ describe.each([
   async function withFinding() {
     const open = opener(newLog());
     for (const sum of [3, 4]) {
-      await using one = await open(calling(unseeded), { scrub: false });
+      await using one = await unverified(() => open(totalsOf(unseeded)));
       await one.pay(sum);
       if (sum === 4) await expect(one.pay(5)).rejects.toMatchObject(failed);
     }
     return open;
   }
 
+  it('a store does not open with rows that hidden state has spoiled', async () => {
+    const open = await withFinding();
+    await expect(open(totalsOf(unseeded))).rejects.toMatchObject(failed);
+  });
+
   it.each([
-    ['a new text', totalsOf(keyed)],
-    ['a corrected function that the same text calls', calling(keyed)],
+    ['a corrected pipeline', totalsOf(keyed)],
     ['a new version', pipeline({ name: 'totals', version: 2, sources: { users }, events, tables, pipe: keyed })],
   ])('%s corrects the wrong rows', async (_case, corrected) => {
     const open = await withFinding();
-    for (const [scrub, expected] of [
-      [true, 8],
-      [false, 9],
-    ] as const) {
-      await using one = await open(corrected, { scrub });
+    for (const expected of [8, 9]) {
+      await using one = await open(corrected);
       await one.pay(1);
       expect(one.sum()).toBe(expected);
     }

@@ -4,7 +4,6 @@ import * as rx from 'rxjs';
 import { describe, expect, it } from 'vitest';
 
 import { errorOf } from '../../../support/assertions/thrown-errors.js';
-import { scrubbed } from '../../../support/projections/revenue.js';
 import {
   counted,
   events,
@@ -99,9 +98,6 @@ describe('the second subscription starts again', () => {
     for (let i = 0; i < 20; i++) pay('ada', 1);
     expect(held()).toContain('Lovelace');
     await eraseAsAdvised(store, { table: 'users', key: 'u1' }, { texts: ['Lovelace'] });
-    expect(held()).not.toContain('Lovelace');
-    // Transactions may continue with the subscription of the scrub.
-    await scrubbed(store);
     expect(held()).not.toContain('Lovelace');
     pay('bob', 1);
     expect(held()).toContain('bob');
@@ -242,7 +238,7 @@ it('store.project fails for state that a snapshot would lose', async () => {
 
 describe('check()', () => {
   it('finds state that shows only after an erasure', async () => {
-    const { store, pay } = paymentStore({ mode: 'production', scrub: false, projections: [totalsOf(onlyAt(2))] });
+    const { store, pay } = paymentStore({ mode: 'production', projections: [totalsOf(onlyAt(2))] });
     pay('ada', 1);
     store.transact((tx) => tx.users.put({ id: 'u1', city: 'York' }));
     await eraseAsAdvised(store, { table: 'users', key: 'u1' });

@@ -12,6 +12,7 @@ import { BlockMedium } from '../../../support/logs/memory-block-store.js';
 import { builtBy, copiesIn, copyTables, type Copies } from '../../../support/projections/copies.js';
 import { deployingCluster } from '../../../support/state-machines/deploys.js';
 import { openRelease, put, releaseFolder } from '../../../support/stores/releases.js';
+import { unverified } from '../../../support/projections/verification.js';
 
 const buildsIn = ({ changes }: ReleasePlan) =>
   changes.flatMap(({ description }) => /^builds the projection (.*)/.exec(description)?.[1] ?? []);
@@ -93,7 +94,7 @@ describe("the plan for a cluster's node lists the projections that the cluster r
     await old.run('order', 'o1');
     await old.close();
     const plan = await planRelease({ tables, ...second, log, onError: ignore });
-    const node = await deploy({ tables, commands, ...second, scrub: false, onError: ignore });
+    const node = await unverified(() => deploy({ tables, commands, ...second, onError: ignore }));
     await node.waitForRebuilds();
     return { plan, planned: buildsIn(plan), view: node.store.now() as unknown as Db };
   }
@@ -110,7 +111,7 @@ describe("the plan for a cluster's node lists the projections that the cluster r
     const { plan, planned, view } = await planAndDeploy({ projections: copiesIn(1, copies) }, second);
     expect([planned, builtBy(2, view)]).toEqual([[...expected], [...expected]]);
     // The second release changes every fold, but only one version.
-    const isOfFold = (warning: string): boolean => warning.includes('has wrong rows');
+    const isOfFold = (warning: string): boolean => warning.includes('its code gives other rows');
     expect(plan.warnings.filter(isOfFold)).toContainEqual(expect.stringContaining('the projection other'));
     const kept = plan.warnings
       .filter((warning) => !isOfFold(warning))
@@ -126,7 +127,7 @@ describe("the plan for a cluster's node lists the projections that the cluster r
     const second = { tables, projections: copiesIn(2, firstOfRows, 'a'), rebuild: 'online', onError: ignore } as const;
     const plan = await planRelease({ ...second, log });
     expect([plan.problems, buildsIn(plan)]).toEqual([[], ['a']]);
-    const node = await deploy({ ...second, commands, scrub: false });
+    const node = await unverified(() => deploy({ ...second, commands }));
     await node.waitForRebuilds();
     expect(builtBy(2, node.store.now() as unknown as Db)).toContain('a');
   });
@@ -164,8 +165,8 @@ async function planAndOpen(log: LogPlan, projections: ReturnType<typeof copiesIn
   const release = { tables: copyTables, projections, rebuild, retain: 'all', onError };
   const plan = await planRelease({ ...(release as object), log });
   expect(plan.problems).toEqual([]);
-  // The folds write their release into the rows, which the scrub would repair.
-  await using store = await openRelease({ ...release, scrub: false }, log);
+  // The folds write their release into the rows, which a verification would repair.
+  await using store = await unverified(() => openRelease(release, log));
   await store.waitForRebuilds();
   return { plan, planned: buildsIn(plan), rebuilt: builtBy(2, store.now()), warnings };
 }

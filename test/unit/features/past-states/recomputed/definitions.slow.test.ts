@@ -20,6 +20,7 @@ import {
   totalAt,
 } from '../../../../support/projections/sales.js';
 import { eraseAsAdvised } from '../../../../support/stores/erase-as-advised.js';
+import { unverified } from '../../../../support/projections/verification.js';
 
 /** A folder with sales of 1 and 20 cents. `open` replaces some of the definitions that have written it. */
 async function written(first = {}) {
@@ -73,7 +74,7 @@ describe('a recomputed past', () => {
       },
     });
     for (const head of [2, 3]) {
-      await using store = await open({ projections: [totals], scrub: false });
+      await using store = await unverified(() => open({ projections: [totals] }));
       expect(store.head).toBe(head);
       expect(await totalAt(store, 1)).toMatchObject({ cents: 1, last: 1 });
       await store.transact((tx) => tx.emit('Sold', saleOf(300)));

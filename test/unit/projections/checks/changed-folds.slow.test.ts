@@ -41,7 +41,7 @@ describe('a fold that was changed without its version', () => {
     await run(revenue(), insert(2), { mode });
     const errors = await run(revenue(gross), total(240), { mode });
     expect(errors).toMatchObject(CHANGED);
-    expect(errors[0]!.message).toMatch(/batch 2 .* stored 200, folded 240.* `keepRows: true`/);
+    expect(errors[0]!.message).toMatch(/stored 200, folded 240.* `keepRows: true`/);
     expect(await run(revenue(gross), total(240), { mode })).toEqual([]);
     expect(await run(revenue(), total(200), { mode })).toMatchObject(CHANGED);
   });
@@ -65,7 +65,7 @@ describe('a fold that was changed without its version', () => {
       await store.transact((tx) => tx.emit('Refunded', { net: 5 }));
       await insert(999)(store);
     });
-    expect(await run(revenue(net, { fee: 1 }))).toMatchObject([{ ...CHANGED[0], offset: 1000 }]);
+    expect(await run(revenue(net, { fee: 1 }))).toMatchObject(CHANGED);
   });
 
   it('is repaired after an erasure', async () => {
@@ -79,14 +79,11 @@ describe('a fold that was changed without its version', () => {
     expect(await run(revenue(gross))).toMatchObject(CHANGED);
   });
 
-  it.each([
-    ['store has scrub: false', revenue(gross), { scrub: false }],
-    ['projection has keepRows: true', revenue(gross, { keepRows: true }), {}],
-  ])('is not repaired if the %s', async (_, changed, options) => {
+  it('is not repaired if the projection has keepRows: true', async () => {
     await run(revenue(), insert(3));
-    const skipped = (store: Store) => expect(store.stats().scrub).toMatchObject([{ reason: 'Disabled' }]);
-    expect(await run(changed, skipped, options)).toEqual([]);
-    const release = { tables: { orders, notes }, events, projections: [changed], ...options };
+    const changed = revenue(gross, { keepRows: true });
+    expect(await run(changed, (store) => expect(store.read(changed.read as never)).toBe(300))).toEqual([]);
+    const release = { tables: { orders, notes }, events, projections: [changed] };
     const plan = await planRelease({ ...release, log: fileLog({ dir }), checkProjections: true });
     expect(plan).toMatchObject({ warnings: [], changes: [], projections: [{ result: 'skipped' }] });
   });
@@ -108,7 +105,7 @@ describe('a fold that was changed without its version', () => {
     const options = { tables: { orders: source, notes }, retired: change === 'removes a field' ? ['orders.tax'] : [] };
     const doubled = revenue((order) => order.net * 2, { source });
     const { warnings } = await planRelease({ ...options, events, projections: [doubled], log: fileLog({ dir }) });
-    expect(warnings).toContainEqual(expect.stringMatching(/will rebuild/));
+    expect(warnings).toContainEqual(expect.stringMatching(/is folded again/));
     expect(await run(revenue(net, { source }), undefined, options)).toEqual([]);
   });
 
@@ -128,7 +125,7 @@ describe('a fold that was changed without its version', () => {
       planRelease({ tables: { orders, notes }, events, projections: [one], log: fileLog({ dir }) });
     expect(await plan(revenue(gross))).toMatchObject({
       problems: [],
-      warnings: [expect.stringMatching(/will rebuild/)],
+      warnings: [expect.stringMatching(/is folded again/)],
     });
     expect((await plan(revenue())).warnings).toEqual([]);
   });
@@ -142,11 +139,8 @@ describe('a fold that was changed without its version', () => {
       state = structuredClone(await stateOf(store));
     });
     const modifying = (order: Order): number => (order.id === 2 ? ++order.net : order.net);
-    const check = async (store: Store) => {
-      expect(await stateOf(store)).toEqual(state);
-      // The row is frozen, so the fold throws.
-      expect(store.stats().scrub).toMatchObject([{ reason: 'FoldFailed' }]);
-    };
+    // The row is frozen, so the fold throws.
+    const check = async (store: Store) => expect(await stateOf(store)).toEqual(state);
     expect(await run(revenue(modifying), check, { mode: 'production' })).toMatchObject(SKIPPED);
   });
 });
@@ -197,7 +191,7 @@ describe.each(['development', 'production'])('a fold over nested values, in %s',
   });
 });
 
-describe('the scrub', () => {
+describe('the verification', () => {
   it('accepts other code with the same results, except for rounding errors', async () => {
     await run(
       revenue((order) => order.net * 0.07),
@@ -230,19 +224,28 @@ describe('the scrub', () => {
   it('reports a fold that throws, and repairs one that is impure only once', async () => {
     await run(revenue(), insert(3));
     const failing = revenue(() => JSON.parse('') as number);
-    const skipped = (store: Store) => expect(store.stats().scrub).toMatchObject([{ reason: 'FoldFailed' }]);
-    const errors = await run(failing, skipped);
+    const errors = await run(failing);
     expect(errors).toMatchObject(SKIPPED);
-    expect(errors[0]!.message).toMatch(/JSON.* accept all earlier batches.* `keepRows: true`/);
+    expect(errors[0]!.message).toMatch(/JSON.* accept all batches.* `keepRows: true`/);
     expect(await run(revenue(Math.random.bind(Math)), undefined, { mode: 'production' })).toMatchObject(CHANGED);
   });
 
-  it('reports a fold that throws after an erasure', async () => {
+  it('reports a fold that throws for a batch after an erasure', async () => {
     await run(revenue(), async (store) => {
       await insert(3)(store);
       await store.erase({ table: 'orders', key: 2 });
+      await insert(1)(store);
     });
     expect(await run(revenue(() => JSON.parse('') as number))).toMatchObject(SKIPPED);
+  });
+
+  it('continues after the batches for which a fold throws, and refuses a difference that no build could correct', async () => {
+    await run(revenue(), insert(40));
+    const picky = (amount: typeof net) =>
+      revenue((order) => (order.id < 9 ? (JSON.parse('') as number) : amount(order)));
+    expect(await run(picky(net))).toMatchObject(SKIPPED);
+    const refusal = { reason: 'FoldChanged', message: expect.stringMatching(/a build would fail.*`keepRows: true`/) };
+    await expect(run(picky(gross))).rejects.toMatchObject(refusal);
   });
 
   it('accepts a projection that was rebuilt with the same version', async () => {

@@ -1,30 +1,30 @@
 // Who repairs a projection whose rows differ, and what waits for that.
-import { cpSync } from 'node:fs';
-
-import { beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 
+import { Engine } from '../../../../src/engine/tables/engine.js';
 import { commandOn } from '../../../../src/entries/commands.js';
+import { count, groupBy, sum } from '../../../../src/entries/folds.js';
 import {
+  createStore,
   openStore,
   projection,
   readAt,
+  readSnapshot,
   table,
-  valueProjection,
   type MemoirError,
   type Projection,
 } from '../../../../src/entries/index.js';
 import { FOR_TOOL } from '../../../../src/entries/internal.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
-import { ChangedFolds } from '../../../../src/features/scrub/changed-folds.js';
-import { CodeRecord } from '../../../../src/features/scrub/code-record.js';
-import { Scrub } from '../../../../src/features/scrub/scrub.js';
 import { platform } from '../../../../src/platform/platform.js';
+import { heap } from '../../../../src/platform/runtime/heap.js';
+import { Verifier } from '../../../../src/projections/checks/verifier.js';
 import { eventually } from '../../../support/async/eventually.js';
-import { suiteFolder, testFolder } from '../../../support/folders/temporary-folders.js';
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
-import { events, gross, insertOrders, net, orders, padLog, revenue } from '../../../support/projections/revenue.js';
+import { events, gross, insertOrders, net, orders, revenue } from '../../../support/projections/revenue.js';
 import { deployingCluster } from '../../../support/state-machines/deploys.js';
 import { testCluster } from '../../../support/state-machines/nodes.js';
 
@@ -38,7 +38,7 @@ async function open(projections: readonly Projection[], options: object = {}) {
   const given = { tables: { orders }, events, log, retain: 'all', mode: 'production', onError } as const;
   const store = await openStore({ ...given, projections: projections as [ReturnType<typeof revenue>], ...options });
   onTestFinished(() => store.close());
-  return { store, reasons, total: () => store.read(revenue().read), state: () => store.stats().scrub![0]!.state };
+  return { store, reasons, total: () => store.read(revenue().read) };
 }
 
 async function fill(projections: readonly Projection[]): Promise<void> {
@@ -55,17 +55,6 @@ async function standBy(one: Projection) {
   return { opening };
 }
 
-/** Like `revenue`, with another text. */
-const reworded = (amount = net) =>
-  valueProjection({
-    name: 'revenue',
-    sources: { orders },
-    events,
-    value: z.number(),
-    initial: 0,
-    on: { changes: { orders: (sum, { after }) => amount(after!) + sum }, Refunded: (sum) => sum },
-  });
-
 /** Copies the revenue. */
 const copy = (keepRows = false) =>
   projection({
@@ -79,13 +68,20 @@ const copy = (keepRows = false) =>
 const copiesIn = (store: { now(): object }) =>
   Array.from((store.now() as { copy: { scan(): Iterable<{ n: number }> } }).copy.scan(), ({ n }) => n);
 
-/** Shortens the pauses after which the scrub runs again. */
-function repeatSoon(): void {
-  const { after } = platform;
-  const spy = vi
-    .spyOn(platform, 'after')
-    .mockImplementation((ms, ...rest) => after(ms % 5000 ? ms : ms / 100, ...rest));
+const REFUSED = { code: 'ProjectionStale', reason: 'FoldChanged' };
+
+/** Lets no comparison begin until the returned function is called. Each begins with a pause. */
+function holdVerification(): () => void {
+  const resumed = Promise.withResolvers<void>();
+  // oxlint-disable-next-line typescript/unbound-method
+  const { settle } = Verifier.prototype;
+  const spy = vi.spyOn(Verifier.prototype, 'settle').mockImplementationOnce(async function (this: Verifier) {
+    using _ = vi.spyOn(platform, 'pause').mockReturnValueOnce(resumed.promise);
+    await settle.call(this);
+    await platform.wait(1);
+  });
   onTestFinished(() => spy.mockRestore());
+  return () => resumed.resolve();
 }
 
 describe('a repair', () => {
@@ -117,7 +113,7 @@ describe('a repair', () => {
   it('is left to the program by a tool', async () => {
     await fill([revenue()]);
     const { total, reasons } = await open([revenue(gross)], { [FOR_TOOL]: true });
-    expect([total(), reasons]).toEqual([300, ['FoldChanged']]);
+    expect([total(), reasons]).toEqual([300, []]);
   });
 
   it('ends before a standby has taken over', async () => {
@@ -130,87 +126,118 @@ describe('a repair', () => {
   });
 });
 
-describe('a log of more than 100,000 batches', () => {
-  const written = suiteFolder();
-  const unrecorded = suiteFolder();
-  beforeAll(async () => {
-    const options = { tables: { orders }, events, projections: [revenue()], mode: 'production' } as const;
-    const write = async (work: (store: object) => Promise<void>) => {
-      await using store = await openStore({ ...options, log: fileLog({ dir: written, fsync: 'never' }) });
-      await work(store);
-    };
-    await write((store) => insertOrders(store, 3).then(() => padLog(store, 100_000)));
-    cpSync(written, unrecorded, { recursive: true });
-    await write((store) => padLog(store, 100_001));
-  }, 120_000);
-  beforeEach(() => cpSync(written, dir, { recursive: true }));
-
-  it('is repaired at the opening if the text has changed', async () => {
-    const { store, total, reasons } = await open([reworded(gross)]);
-    expect([total(), reasons, store.head]).toEqual([360, ['ProjectionRepaired'], 100_002]);
-    // Without any input since a repair, an opening would wait for the scrub.
-    await store.transact((tx) => tx.orders.insert({ ...tx.orders.first()!, id: 1000 }));
-    await store.close();
-    expect((await open([reworded(gross)])).state()).toBe('pending');
-  });
-
-  it('is compared at one opening only if a new text gives the same rows', async () => {
-    const first = await open([reworded()]);
-    expect([first.state(), first.reasons]).toEqual(['verified', []]);
-    await first.store.close();
-    expect((await open([reworded()])).state()).toBe('pending');
-  });
-
-  it('opens at once if it has no record of the text, as one of 0.12', async () => {
-    dir = testFolder();
-    cpSync(unrecorded, dir, { recursive: true });
-    const accept = vi.spyOn(CodeRecord.prototype, 'accept').mockReturnValue();
-    const old = await open([revenue()]);
-    await padLog(old.store, 100_001);
-    await old.store.close();
-    accept.mockRestore();
-
-    const next = await open([reworded()]);
-    expect([next.state(), next.store.head]).toEqual(['pending', 100_001]);
-  });
-
-  it('is compared by a standby, whose takeover then does not wait', async () => {
+describe('a standby', () => {
+  it('verifies once, folds each new batch, and takes over without folding again', async () => {
     const writer = await open([revenue()]);
+    await insertOrders(writer.store, 3);
     const fold = vi.fn<typeof net>(net);
-    const { opening } = await standBy(reworded(fold));
+    const { opening } = await standBy(revenue(fold));
     expect(fold).toHaveBeenCalledTimes(3);
+    await insertOrders(writer.store, 2);
     await writer.store.close();
-    expect((await opening).state()).toBe('pending');
+    expect([(await opening).total(), fold.mock.calls.length]).toEqual([500, 5]);
   });
 
-  it('is repaired at the takeover if the standby has found a difference', async () => {
+  it.each([0, 3])('repairs at the takeover if the orders after the first %i differ', async (equal) => {
     const writer = await open([revenue()]);
-    const { opening } = await standBy(reworded(gross));
+    await insertOrders(writer.store, 3);
+    const { opening } = await standBy(revenue((order) => (order.id > equal ? gross(order) : net(order))));
+    await insertOrders(writer.store, 1);
     await writer.store.close();
-    expect((await opening).total()).toBe(360);
+    expect((await opening).total()).toBe(480 - 20 * equal);
+  });
+});
+
+describe("with rebuild: 'online'", () => {
+  it('the store accepts writes, and refuses reads until it has verified and repaired the rows', async () => {
+    await fill([revenue(), copy()]);
+    const resume = holdVerification();
+    const { store, total, reasons } = await open([revenue(gross), copy()], { rebuild: 'online' });
+    const seen: unknown[] = [];
+    store.live(revenue().read).subscribe((value) => seen.push(value));
+    await insertOrders(store, 1);
+    for (const read of [total, () => copiesIn(store)]) expect(read).toThrow(expect.objectContaining(REFUSED));
+    await expect(store.transact(revenue().read)).rejects.toMatchObject(REFUSED);
+    expect(store.stats().rebuilds).toMatchObject([{ projection: 'revenue' }, { projection: 'copy' }]);
+    resume();
+    await store.waitForRebuilds();
+    await expect.poll(() => [total(), seen, reasons]).toEqual([480, [480], ['ProjectionRepaired']]);
   });
 
-  it('is repaired in the background otherwise, while writes wait in their order', async () => {
-    const rebuilding = Promise.withResolvers<void>();
-    let calls = 0;
-    const { store, total, reasons } = await open([
-      revenue((order) => {
-        if (++calls === 4) rebuilding.resolve();
-        return gross(order);
-      }),
-    ]);
-    expect(total()).toBe(300);
-    await rebuilding.promise;
-    const seen: unknown[] = [];
-    const first = store.transact((tx) => {
-      seen.push(revenue().read(tx));
-      tx.orders.insert({ id: 4, net: 1, tax: 0 });
+  it('a command waits for the verification, even if it catches the refusal', async () => {
+    await fill([revenue()]);
+    const resume = holdVerification();
+    const total = commandOn(revenue().tables)(z.null(), (tx) => {
+      try {
+        return revenue().read(tx);
+      } catch {
+        return 0;
+      }
     });
-    const second = store.transact((tx) => void seen.push(tx.orders.size));
-    const third = store.transactAsync((tx) => Promise.resolve(void seen.push(tx.orders.size)));
-    await Promise.all([first, second, third]);
-    expect([seen, total(), reasons]).toEqual([[360, 4, 4], 361, ['ProjectionRepaired']]);
+    const { store } = await open([revenue()], { rebuild: 'online', commands: { total } });
+    const answer = (store as unknown as { run(name: string, input: null): Promise<unknown> }).run('total', null);
+    await platform.wait(50);
+    resume();
+    expect(await answer).toMatchObject({ value: 300 });
   });
+
+  it('a failure is reported, ends the waits, and is tried again', async () => {
+    await fill([revenue()]);
+    const hasRoom = vi.spyOn(heap, 'hasRoomFor').mockReturnValue(false);
+    onTestFinished(() => hasRoom.mockRestore());
+    const { store, total, reasons } = await open([revenue()], { rebuild: 'online' });
+    await expect(store.waitForRebuilds()).rejects.toMatchObject({ reason: 'RebuildFailed' });
+    expect([reasons, store.stats().rebuilds]).toMatchObject([['RebuildFailed'], [{ state: 'failed' }]]);
+    hasRoom.mockRestore();
+    await expect.poll(total).toBe(300);
+    expect(store.stats().rebuilds).toBeUndefined();
+  });
+});
+
+describe.each(['a folder', 'a shared log', 'a read-only store'])('without room for two copies, %s', (kind) => {
+  const sums = groupBy({ name: 'sums', of: { orders }, by: 'tax', measures: { net: sum('net') } });
+  let options: object;
+  beforeEach(async () => {
+    const medium = new BlockMedium();
+    options = kind === 'a shared log' ? { log: sharedLog(() => Promise.resolve(medium.open()), { name: 'shop' }) } : {};
+    const { store } = await open([revenue(), copy(), sums], options);
+    await insertOrders(store, 3);
+    await store.close();
+    if (kind === 'a read-only store') options = { readOnly: true };
+    // There is room only between the moment at which the rows are dropped and the next recovery.
+    const adopt = vi.spyOn(Engine.prototype, 'adopt');
+    const start = vi.spyOn(Verifier.prototype, 'start');
+    const isEmpty = () => adopt.mock.calls.length > 0 && start.mock.calls.length === 1;
+    const hasRoom = vi.spyOn(heap, 'hasRoomFor').mockImplementation(isEmpty);
+    onTestFinished(() => [adopt, start, hasRoom].forEach((spy) => spy.mockRestore()));
+  });
+
+  it('compares hashes, and opens', async () => {
+    const { store, total, reasons } = await open([revenue(), copy(), sums], options);
+    expect([total(), copiesIn(store), store.now().orders.size, reasons]).toEqual([300, [100, 200, 300], 3, []]);
+  });
+
+  it('refuses a changed fold, and names keepRows', async () => {
+    const refusal = { reason: 'RebuildFailed', message: expect.stringContaining('`keepRows: true`') };
+    await expect(open([revenue(gross), copy(), sums], options)).rejects.toMatchObject(refusal);
+  });
+});
+
+it('a restore and a store in memory repair a ready-made projection whose callback has changed', async () => {
+  const large = (limit: number) => ({
+    tables: { orders },
+    projections: [
+      groupBy({ name: 'large', of: { orders }, by: 'tax', where: (row) => row.net > limit, measures: { n: count() } }),
+    ],
+    onError() {},
+  });
+  using first = createStore(large(50));
+  await insertOrders(first, 3);
+  const snapshot = await readSnapshot(await first.snapshot().toBytes());
+  using created = createStore({ ...large(150), snapshot });
+  using restored = createStore(large(150));
+  await restored.restore(snapshot);
+  expect([first, created, restored].map((store) => store.now().large.size)).toEqual([1, 0, 0]);
 });
 
 describe('a read-only store', () => {
@@ -277,7 +304,8 @@ describe.each(['one', 'many'] as const)('two releases on a shared log with %s wr
     await insertOrders(old.store, 3);
     const next = await start(gross);
     const [owner, other] = writers === 'one' ? [old, next] : [next, old];
-    await eventually(() => expect([other.state(), other.reasons]).toEqual(['different', ['FoldChanged']]));
+    await eventually(() => expect(other.reasons).toEqual(['FoldChanged']));
+    expect(other.total).toThrow(expect.objectContaining(REFUSED));
     // Longer than it takes to notice missing heartbeats.
     await platform.wait(1500);
     expect([owner.total(), owner.store.head]).toEqual(writers === 'one' ? [300, 3] : [360, 4]);
@@ -285,8 +313,22 @@ describe.each(['one', 'many'] as const)('two releases on a shared log with %s wr
     await eventually(() => expect(other.total()).toBe(writers === 'one' ? 360 : 300));
   });
 
+  it('with the same results verify once, and refuse nothing', async () => {
+    const start = releases();
+    const old = await start(net);
+    await insertOrders(old.store, 3);
+    const fold = vi.fn<typeof net>(net);
+    const next = await start(fold);
+    await insertOrders(old.store, 2);
+    await old.store.rebuild(revenue());
+    await next.store.waitFor(old.store.head);
+    expect(next.total()).toBe(500);
+    await old.store.close();
+    await eventually(() => insertOrders(next.store, 1));
+    expect([next.total(), fold.mock.calls.length, next.reasons]).toEqual([600, 6, []]);
+  });
+
   it('leave the right rows, although the old one has written last', async () => {
-    repeatSoon();
     const start = releases();
     const old = await start(net);
     const next = await start(gross);
@@ -315,8 +357,8 @@ describe('in a cluster', () => {
   const total = commandOn(revenue().tables)(z.null(), (tx) => revenue().read(tx));
   const withTotal = (one: object) => ({ ...release(one), commands: { order, total } });
 
-  /** Deploys a changed fold on three nodes, and lets no comparison begin until `resume`. */
-  async function deployHeld(changed: object) {
+  /** Stops three nodes, and starts them with a changed fold. */
+  async function restartWith(changed: object) {
     const { open: openNode, errors } = testCluster({ hasFolders: true });
     const openAll = async (options: object) =>
       [await openNode('n1', options), await openNode('n2', options), await openNode('n3', options)] as const;
@@ -325,27 +367,13 @@ describe('in a cluster', () => {
     await old[0].run('order', 1);
     for (const node of old) await node.waitForRelease().then(() => node.read(() => 0));
     for (const node of old) await node.close();
-    const resumed = Promise.withResolvers<void>();
-    // oxlint-disable-next-line typescript/unbound-method
-    const { runNext } = Scrub.prototype;
-    const held = vi.spyOn(Scrub.prototype, 'runNext').mockImplementation(function (this: Scrub) {
-      return resumed.promise.then(() => runNext.call(this));
-    });
-    onTestFinished(() => held.mockRestore());
     const nodes = await openAll({ ...withTotal(changed), release: 2 });
     await eventually(() => expect(nodes[0].status().leader).toBeDefined());
-    return { nodes, errors, resume: () => resumed.resolve() };
-  }
-
-  /** The inputs of such a log also count as too old to be compared. */
-  function asLongLog(): void {
-    const isShort = vi.spyOn(CodeRecord.prototype, 'isLogShort', 'get').mockReturnValue(false);
-    const inNewest = vi.spyOn(ChangedFolds.prototype, 'inNewestInputs').mockResolvedValue([]);
-    onTestFinished(() => [isShort, inNewest].forEach((spy) => spy.mockRestore()));
+    return { nodes, errors };
   }
 
   it.each([false, true])('commands and waitForRelease wait for the repair (the leader stops: %s)', async (stops) => {
-    const { nodes, resume } = await deployHeld(revenue(gross));
+    const { nodes } = await restartWith(revenue(gross));
     const leader = nodes.find((node) => node.status().id === node.status().leader)!;
     const node = nodes.findLast((one) => one !== leader)!;
     if (stops) await leader.close();
@@ -353,30 +381,23 @@ describe('in a cluster', () => {
       node.run('total', null).then(({ value }) => value),
       node.waitForRelease().then(() => node.store.read(revenue().read as never)),
     ]);
-    await platform.wait(500);
-    resume();
     expect(await answers).toEqual([120, 120]);
   });
 
   it('a read on a follower waits until that follower has compared the repaired rows', async () => {
-    const { nodes, resume } = await deployHeld(revenue(gross));
+    const { nodes } = await restartWith(revenue(gross));
     const leader = nodes.find((node) => node.status().id === node.status().leader)!;
     const follower = nodes.findLast((one) => one !== leader)!;
-    const answer = Promise.withResolvers<unknown>();
-    follower.store.changes().subscribe(() => answer.resolve(follower.read(revenue().read as never)));
-    resume();
-    expect(await answer.promise).toBe(120);
+    expect(await follower.read(revenue().read as never)).toBe(120);
   });
 
-  it('only a deletion of history waits for the scrub of a long log with the same text', async () => {
-    asLongLog();
-    const { nodes, resume } = await deployHeld(revenue(gross));
-    const [node] = nodes;
-    const { value, index } = await node.run('total', null);
-    const deleted = node.deleteHistory(index);
-    await platform.wait(500);
-    resume();
-    await deleted;
-    expect([value, await node.read(revenue().read as never)]).toEqual([100, 120]);
+  it('a new leader takes over without folding the log again', async () => {
+    const fold = vi.fn<typeof net>(net);
+    const { nodes } = await restartWith(revenue(fold));
+    for (const node of nodes) await node.waitForRelease();
+    const leader = nodes.find((node) => node.status().id === node.status().leader)!;
+    await leader.close();
+    const { value } = await nodes.find((one) => one !== leader)!.run('total', null);
+    expect([value, fold.mock.calls.length]).toEqual([100, 3]);
   });
 });

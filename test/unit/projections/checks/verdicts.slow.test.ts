@@ -1,4 +1,4 @@
-// What the scrub makes of rows that differ from a new fold for a good reason, and of their neighbours that are wrong.
+// What the verification makes of rows that differ from a new fold for a good reason, and of their neighbours that are wrong.
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 
@@ -21,7 +21,6 @@ import {
   net,
   orders,
   revenue,
-  scrubbed,
   Order,
 } from '../../../support/projections/revenue.js';
 import { eraseAsAdvised } from '../../../support/stores/erase-as-advised.js';
@@ -70,19 +69,18 @@ function shop() {
   const log = fileLog({ dir: testFolder(), fsync: 'never', segmentBytes: 4096 });
   let time = 0;
 
-  /** Returns the result of each projection at opening, and those that were repaired. Then it writes. */
+  /** Returns the projections of which an opening has warned. Then it writes. */
   return async (projections: readonly Projection[], { deletesHistory = false, ...options }: object & Deleting = {}) => {
     const warned: unknown[] = [];
     const onError = (error: unknown) => void warned.push((error as MemoirError).projection);
     const given = { tables: { orders }, events, projections, log, onError, clock: () => ++time, ...options };
     await using store = await openStore(given);
-    const results = (await scrubbed(store)).map(({ state, reason }) => reason ?? state);
     for (let i = 0; i < 60; i++)
       await store.transact((tx) => tx.orders.insert({ id: nextId(tx), net: 10 ** (i % 7) / 3, tax: i % 4 }));
     await store.transact((tx) => tx.orders.insert({ id: 0, net: 5, tax: 1000 + store.head }));
     await store.transact((tx) => tx.orders.delete(0));
     if (deletesHistory) await deleteHistory(store).then(() => store.close().then(() => log.compact({ keep: 1 })));
-    return [...results, ...warned];
+    return warned;
   };
 }
 
@@ -94,26 +92,27 @@ describe('a projection from rows that keeps timestamps and emptied groups', () =
   it('is verified if it has folded every batch, and repaired if its fold has changed', async () => {
     const open = shop();
     await open([totals()]);
-    expect(await open([totals()])).toEqual(['verified']);
-    expect(await open([totals(gross)])).toEqual(['verified', 'totals']);
+    expect(await open([totals()])).toEqual([]);
+    expect(await open([totals(gross)])).toEqual(['totals']);
   });
 
-  it('is skipped if it was built later, and still repaired if its fold has changed', async () => {
+  it('is kept if it was built later, and still repaired if its fold has changed', async () => {
     const open = shop();
     await open([]);
     await open([totals()]);
-    expect(await open([totals()])).toEqual(['HistoryDependent']);
-    expect(await open([totals(gross)])).toEqual(['verified', 'totals']);
+    expect(await open([totals()])).toEqual([]);
+    expect(await open([totals(gross)])).toEqual(['totals']);
   });
 });
 
-it('compares only the ready-made folds of rows if the first batches are gone', async () => {
+it('repairs the projections from rows if the first batches are gone', async () => {
   const large = (limit: number) =>
     groupBy({ name: 'large', of: { orders }, by: 'tax', where: (row) => row.net > limit, measures: { n: count() } });
   const open = shop();
   await open([revenue(), totals(), large(1)], { deletesHistory: true });
-  expect(await open([revenue(), totals(), large(1)])).toEqual(['NotRetained', 'NotRetained', 'verified']);
-  expect(await open([revenue(), totals(), large(50)])).toEqual(['NotRetained', 'NotRetained', 'verified', 'large']);
+  expect(await open([revenue(), totals(), large(1)])).toEqual([]);
+  expect(await open([revenue(), totals(), large(50)])).toEqual(['large']);
+  expect(await open([revenue(), totals(gross), large(50)])).toEqual(['totals']);
 });
 
 it('verifies exact sums that hold their value in other parts', async () => {
@@ -127,14 +126,14 @@ it('verifies exact sums that hold their value in other parts', async () => {
   await first.close();
   await log.compact({ keep: 1 });
   await using store = await openStore(options);
-  expect([store.retainedFrom > 1, store.stats().scrub]).toMatchObject([true, [{ state: 'verified', offset: 202 }]]);
+  expect([store.retainedFrom > 1, store.head]).toEqual([true, 202]);
 });
 
 it('skips rows that migrate converts', async () => {
   const open = shop();
   await open([revenue()]);
   const migrate = { revenue: { 2: (row: { id: string; value: number }) => ({ ...row, value: 2 * row.value }) } };
-  expect(await open([revenue()], { migrate } as object)).toEqual(['Migrated']);
+  expect(await open([revenue()], { migrate } as object)).toEqual([]);
 });
 
 describe('a reader', () => {
@@ -143,36 +142,36 @@ describe('a reader', () => {
   it('is repaired if its own fold has changed', async () => {
     const open = shop();
     await open(chain(revenue()));
-    expect(await open(chain(revenue()))).toEqual(['verified', 'verified']);
-    expect(await open(chain(revenue(), 2))).toEqual(['verified', 'verified', 'moves']);
+    expect(await open(chain(revenue()))).toEqual([]);
+    expect(await open(chain(revenue(), 2))).toEqual(['moves']);
   });
 
   it('is rebuilt with a source that has changed', async () => {
     const open = shop();
     await open(chain(revenue()));
-    expect(await open(chain(revenue(gross)))).toEqual(['verified', 'verified', 'revenue']);
+    expect(await open(chain(revenue(gross)))).toEqual(['revenue']);
   });
 
   it('is verified against the logged rows of a source with keepRows: true', async () => {
     const open = shop();
     await open(chain(revenue()));
     await open(chain(revenue(gross, { keepRows: true })));
-    expect(await open(chain(revenue(gross, { keepRows: true })))).toEqual(['Disabled', 'verified']);
+    expect(await open(chain(revenue(gross, { keepRows: true })))).toEqual([]);
   });
 
   it('is repaired from those rows if its fold has changed', async () => {
     const open = shop();
     await open(chain(revenue(net, { keepRows: true })));
     const changed = chain(revenue(gross, { keepRows: true }), 2);
-    expect(await open(changed)).toEqual(['Disabled', 'verified', 'revenue', 'moves']);
-    expect(await open(changed)).toEqual(['Disabled', 'verified']);
+    expect(await open(changed)).toEqual(['revenue', 'moves']);
+    expect(await open(changed)).toEqual([]);
   });
 
-  it('is only reported if that source was rebuilt, since it has then folded other changes', async () => {
+  it('keeps its rows if that source was rebuilt, since it has then folded other changes', async () => {
     const open = shop();
     await open(chain(revenue(net, { keepRows: true })));
     const rebuilt = chain(revenue(gross, { keepRows: true, version: 2 }));
-    expect(await open(rebuilt)).toEqual(['Disabled', 'Stale', 'moves']);
+    expect([await open(rebuilt), await open(rebuilt)]).toEqual([[], []]);
   });
 });
 
@@ -227,9 +226,4 @@ describe('the rows of a projection with keepRows: true are kept', () => {
     await next.store.waitForRebuilds();
     expect([next.rowsOf('moves'), next.reasons]).toEqual([[{ id: 0, n: 600 }], ['ReaderNotRebuilt']]);
   });
-});
-
-it('refuses a value of scrub that is not a boolean', async () => {
-  const refusal = { code: 'DefinitionInvalid', message: expect.stringContaining('scrub') };
-  await expect(shop()([], { scrub: 'off' } as object)).rejects.toMatchObject(refusal);
 });

@@ -1,4 +1,4 @@
-// The scrub looks for state in the operators of a pipeline, also in production.
+// The verification looks for state in the operators of a pipeline, also in production.
 import { createStore, openStore, type MemoirError, type Projection } from 'memoir';
 import { pipeline, put } from 'memoir/folds';
 import { fileLog } from 'memoir/log/file';
@@ -19,19 +19,11 @@ import {
   type Pipe,
 } from '../../../support/stores/payment-pipelines.js';
 
-function sizeOrReason(db: object): unknown {
-  try {
-    return (db as { totals: { size: number } }).totals.size;
-  } catch (error) {
-    return (error as MemoirError).reason;
-  }
-}
-
-const REFUSED = { state: 'different', reasons: ['HiddenState'], read: 'HiddenState' };
-const VERIFIED = { state: 'verified', reasons: [], read: 1 };
+const REFUSED = { code: 'ProjectionFailed', reason: 'HiddenState' };
+const VERIFIED = { reasons: [], size: 1 };
 
 /** Writes a log with one definition, and opens it with another. Each batch has a payment and changes a user. */
-async function scrubbed(written: Projection, opened = written, batches = 3) {
+async function reopened(written: Projection, opened = written, batches = 3) {
   const reasons: unknown[] = [];
   const onError = (error: unknown): void => void reasons.push((error as MemoirError).reason);
   const dir = testFolder();
@@ -44,25 +36,22 @@ async function scrubbed(written: Projection, opened = written, batches = 3) {
   await Promise.all(Array.from({ length: batches }, (_, i) => write(i)));
   await first.close();
   await using store = await open(opened);
-  return { state: store.stats().scrub?.[0]?.state, reasons, read: store.read(sizeOrReason) };
+  return { reasons, size: store.read((db: object) => (db as { totals: { size: number } }).totals.size) };
 }
 
 const fromRows = (pipe: Pipe) => pipeline({ name: 'totals', from: 'rows', sources: { users }, tables, pipe });
 
-it('refuses the reads of a pipeline with state, although its rows equal a new fold', async () => {
-  expect(await scrubbed(totalsOf(onlyAt(0)), totalsOf(onlyAt(2)))).toEqual(REFUSED);
+it('refuses a pipeline with state, although its rows equal a new fold', async () => {
+  await expect(reopened(totalsOf(onlyAt(0)), totalsOf(onlyAt(2)))).rejects.toMatchObject(REFUSED);
 });
 
-it('refuses the reads of a pipeline that a release has given state, and does not repair it', async () => {
-  expect(await scrubbed(totalsOf(keyed), totalsOf(unseeded))).toMatchObject({
-    state: 'different',
-    read: 'HiddenState',
-  });
+it('refuses a pipeline that a release has given state, and does not repair it', async () => {
+  await expect(reopened(totalsOf(keyed), totalsOf(unseeded))).rejects.toMatchObject(REFUSED);
 });
 
 it('verifies a correct pipeline with one subscription and one for each batch, and leaves none open', async () => {
   const { definition, subscriptions } = counted(seeded);
-  expect(await scrubbed(totalsOf(seeded), definition, 1200)).toEqual(VERIFIED);
+  expect(await reopened(totalsOf(seeded), definition, 1200)).toEqual(VERIFIED);
   expect(subscriptions).toEqual({ started: 1 + 1200, open: 0 });
 });
 
@@ -74,7 +63,7 @@ it('finds state across the changes of a row, in a pipeline from rows', async () 
     ),
   );
   const one = fromRows(({ changes, saved }) => changes.pipe(map(() => put(saved.totals, { user: 'all', sum: 1 }))));
-  expect(await scrubbed(one, count)).toEqual(REFUSED);
+  await expect(reopened(one, count)).rejects.toMatchObject(REFUSED);
 });
 
 it('verifies a pipeline from rows that fails only for an earlier row', async () => {
@@ -86,7 +75,7 @@ it('verifies a pipeline from rows that fails only for an earlier row', async () 
         map(({ key }) => put(saved.totals, { user: key, sum: 0 })),
       ),
     );
-  expect(await scrubbed(copy('none'), copy('0'))).toEqual(VERIFIED);
+  expect(await reopened(copy('none'), copy('0'))).toEqual(VERIFIED);
 });
 
 it('a second subscription starts again after 100,000 inputs, which limits its memory', () => {

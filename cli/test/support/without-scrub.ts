@@ -1,2 +1,0 @@
-export { projections, tables } from './changed-fold.js';
-export const scrub = false;

@@ -1,0 +1,87 @@
+import { copyRows } from '../../engine/tables/copy-rows.js';
+import type { Engine } from '../../engine/tables/engine.js';
+import type { PinnedState } from '../../engine/views/view.js';
+import { erasureOffset } from '../../log/system-catalog/erasures.js';
+import { runSteps } from '../../platform/async/steps.js';
+import { MemoirError } from '../../platform/errors.js';
+import { platform } from '../../platform/platform.js';
+import { TimeSlice } from '../../platform/scheduling/time-slices.js';
+import type { ProjectionParts } from '../projections-feature.js';
+import { checkedLogOf } from './log-input.js';
+import { applyLogged, loadSnapshot, snapshotsUpTo, SnapshotUnusable } from './recorded-start.js';
+import type { StandaloneProjection } from './standalone-projection.js';
+
+/**
+ * Finds and loads the state at which a build with `from: 'retained'` starts: the oldest snapshot whose later batches
+ * are all retained and intact. See docs/design/projections.md#without-the-first-batches.
+ */
+export class RetainedStart {
+  readonly #parts: ProjectionParts;
+  /** The offset up to which the present attempt has got. Its snapshot is not later than that. */
+  #reached = 0;
+  /** Set once an attempt has failed. The next one needs a snapshot after that offset. */
+  #failure: { readonly offset: number; readonly error: unknown } | undefined;
+
+  constructor(parts: ProjectionParts) {
+    this.#parts = parts;
+  }
+
+  get avoidsFirstBatches(): boolean {
+    return this.#failure !== undefined;
+  }
+
+  /** Returns the offset after which the batches are to be folded; undefined if the projection does not allow that. */
+  async load({ definition, engine, group }: StandaloneProjection): Promise<number | undefined> {
+    if (!definition.mayStartAtSnapshot) return undefined;
+    const parts = this.#parts;
+    const { retained, metadata } = parts;
+    const pacer = new TimeSlice(platform);
+    const input = { source: parts, log: checkedLogOf(retained, pacer), pacer };
+    const all = await runSteps(snapshotsUpTo(input, retained.head));
+    const snapshots = all.filter((offset) => offset > (this.#failure?.offset ?? -1));
+    // The states before an erasure lack the rows that it has changed.
+    const start = Math.max(snapshots[0] ?? retained.retainedFrom - 1, erasureOffset(metadata.sequences) ?? 0);
+    const snapshot = snapshots.findLast((offset) => offset <= start);
+    if (snapshot === undefined) {
+      this.#reached = Infinity;
+      if (this.#failure !== undefined) throw this.#failure.error;
+      // A store in memory has no snapshots, but it has the state before its oldest batch.
+      await copyPastRows(parts, start, engine, []);
+    } else {
+      this.#reached = snapshot;
+      await runSteps(loadSnapshot(input, snapshot, engine, group));
+      await runSteps(applyLogged(input, engine, snapshot, start));
+    }
+    return start;
+  }
+
+  /** Call when an attempt has ended. @param offset the newest batch that the attempt has folded */
+  noteProgress(offset: number): void {
+    this.#reached = Math.max(this.#reached, offset);
+  }
+
+  /** True if the build may try again after an error, from a later snapshot. */
+  continuesAfter(error: unknown): boolean {
+    const isDamage = error instanceof MemoirError && error.code === 'Damaged';
+    if (this.#reached === Infinity || !(isDamage || error instanceof SnapshotUnusable)) return false;
+    if (isDamage) this.#parts.settings.onError(error);
+    this.#failure = { offset: this.#reached, error };
+    return true;
+  }
+}
+
+/** Fills an engine with the store's rows at an offset. @param checked the tables that must have been readable then */
+export async function copyPastRows(
+  parts: ProjectionParts,
+  offset: number,
+  engine: Engine,
+  checked: Iterable<string>,
+): Promise<void> {
+  const { projectionPast, retention, reconstruction } = parts;
+  const past: Pick<PinnedState, 'tables' | 'version' | 'checkTable'> =
+    projectionPast.sourceOf(offset) === 'memory'
+      ? { tables: parts.engine.tables, version: retention.versions.at(offset) }
+      : await runSteps(reconstruction.rebuild(offset, new TimeSlice(platform)));
+  for (const table of checked) past.checkTable?.(table);
+  copyRows(past.tables, past.version, engine);
+}
