@@ -3,7 +3,7 @@ import { join } from 'node:path';
 
 import * as t from 'io-ts';
 import { openStore, table, upgrade } from 'memoir';
-import { fileLog } from 'memoir/log/file';
+import { fileLog, writeSnapshot } from 'memoir/log/file';
 import { expect, it, onTestFinished, vi } from 'vitest';
 
 import type { RetentionRecorder } from '../../src/log/retention/retention-record.js';
@@ -94,6 +94,29 @@ it('does not report an append that a crash interrupted as damage', async () => {
   expect((await memoir('rows', copy, 'tasks')).code).toBe(0);
 });
 
+it.each([
+  ['a batch that an index covers', 2],
+  ['the last batch', 5],
+])('reports damage in %s while the program runs', async (_, offset) => {
+  const dir = join(testFolder(), 'data');
+  const open = () => openStore({ tables: notes, log: fileLog({ dir, snapshotEvery: {} }) });
+  const add = (store: Awaited<ReturnType<typeof open>>) =>
+    store.transact((tx) => tx.notes.insert({ id: `<${store.head + 1}>`, text: 'x'.repeat(100_000) }));
+  {
+    await using first = await open();
+    while (first.head < 4) await add(first);
+  }
+  await using store = await open();
+  await add(store);
+  const file = join(dir, 'log-0000000000000001.avro');
+  const bytes = readFileSync(file);
+  bytes[bytes.indexOf(`<${offset}>`) + 50]! ^= 1;
+  writeFileSync(file, bytes);
+  expect(existsSync(join(dir, 'index-0000000000000001'))).toBe(true);
+  const { code, out } = await memoir('verify', dir);
+  expect([code, out]).toEqual([4, expect.stringContaining(`These batches are damaged: ${offset}\n`)]);
+});
+
 it('copies a folder that is written to, and restores it', async () => {
   const dir = await tasks();
   const store = await openTasks(dir);
@@ -149,6 +172,30 @@ it('deletes old batches, and keeps those that no snapshot replaces', async () =>
   expect(after!.bytes).toBeLessThan(after!.before);
   expect((await memoir('rows', dir, 'tasks')).out).toBe(before.out);
   expect(existsSync(join(dir, 'log-0000000000000001.avro'))).toBe(false);
+});
+
+it('frees the space of old snapshots, and says why if it frees nothing', async () => {
+  const dir = join(testFolder(), 'data');
+  const copies = testFolder();
+  {
+    await using store = await openStore({ tables: notes, log: fileLog({ dir }) });
+    await store.transact((tx) => tx.notes.insert({ id: 'large', text: 'x'.repeat(100_000) }));
+    // As 0.14 did, this leaves many snapshots within one segment.
+    for (let n = 2; n <= 20; n++) {
+      await store.transact((tx) => tx.notes.put({ id: 'small', text: `${n}` }));
+      await writeSnapshot(join(copies, `snapshot-${String(n).padStart(16, '0')}.avro`), store.snapshot());
+    }
+  }
+  cpSync(copies, dir, { recursive: true });
+  expect((await memoir('info', dir)).out).toMatch(/size +1\.9 MiB: 10\d KiB in 1 log file, 1\.8 MiB in 19 snapshots/);
+  const freed = await memoir('compact', dir, '--keep', '10');
+  expect([freed.out, freed.err]).toEqual([expect.stringContaining('batches 11 to 20'), '']);
+  const snapshots = readdirSync(dir).flatMap((name) => /^snapshot-0*(\d+)/.exec(name)?.[1] ?? []);
+  expect(snapshots).toEqual(['10', '19', '20']);
+  expect((await memoir('rows', dir, 'notes', '--at', '9')).code).not.toBe(0);
+  expect((await memoir('compact', dir, '--keep', '10')).err).toMatch(/nothing was freed, because .* deleted already/);
+  await memoir('compact', dir, '--keep', '0');
+  expect((await memoir('compact', dir, '--keep', '0')).err).toContain('the batches from 20 on are needed in case');
 });
 
 it('neither runs a new upgrade nor deletes the old batches that it may need', async () => {

@@ -266,9 +266,10 @@ export interface WriteMethods<S extends Tables, E extends Events> {
    * Removes the batches before an offset from history. Batches that an open view or a follower with `hold` still needs
    * are removed later, with the first commit after that reader is closed.
    *
-   * A stored log keeps the batches after its second newest snapshot, in case the newest is damaged. To move both
-   * snapshots past the offset, commit a transaction and call `saveSnapshot()`, twice. A folder deletes only whole
-   * files. While a projection awaits a build that needs the oldest batches, they stay until a later snapshot.
+   * A stored log records the offset in the background, so that the batches stay deleted after a restart. It keeps the
+   * bytes of those after its second newest snapshot, in case the newest is damaged. To move both snapshots past the
+   * offset, commit a transaction and call `saveSnapshot()`, twice. A folder deletes only whole files. While a
+   * projection awaits a build that needs the oldest batches, they stay until a later snapshot.
    *
    * @param before at most `head + 1`, which removes all history
    * @throws `OffsetInFuture` for a larger number, such as a time; `OffsetInvalid`, `LineageChanged`

@@ -32,6 +32,7 @@ export function compact({ retention, past, log, feed }: StoreParts, before: numb
     throw new MemoirError('OffsetInFuture', message, { requested: offset, head });
   }
   retention.releaseBefore(offset);
+  retention.onCompact?.();
   // Do not trim during delivery. The batches are removed once every listener has received them.
   if (feed.draining) return;
   retention.trim();

@@ -8,5 +8,5 @@ export { ValueError } from '../codecs/bytes/value-error.js';
 export { eventNamespace, tableNamespace } from '../codecs/schema/store-schema.js';
 export { matchesShape } from '../codecs/shapes/union-branch.js';
 export { isPlainObject } from '../codecs/values/plain-data.js';
-export { firstNeededBatch } from '../storage/file/compaction/first-needed.js';
+export { firstNeededBatch, laggingConsumers } from '../storage/file/compaction/first-needed.js';
 export { unknownSnapshotFormat } from '../storage/file/repair/unknown-files.js';

@@ -72,6 +72,11 @@ export interface ReadableLog {
   readonly lineage: string;
   /** The oldest readable entry; `head + 1` if there is none. */
   readonly floor: number;
+  /**
+   * The offset that `recordCompaction` has stored. Earlier entries count as deleted, and only recovery, erasures and
+   * consumers that held them may still read them. Default: none.
+   */
+  readonly compactedBefore?: number | undefined;
   /** The newest entry; 0 if there has been none. */
   readonly head: number;
   readonly shelf: ReadableSnapshotStore;
@@ -268,6 +273,11 @@ export interface ByteLog extends ReadableLog {
   readonly notReached?: readonly string[];
   /** Removes entries before an offset. It may keep some of them, but leaves no gap. */
   compact(before: number): Promise<void>;
+  /**
+   * Durably raises `compactedBefore`, to at most `head + 1`. A reset clears it. Without this method, the entries that
+   * `compact` has kept are readable again after a restart.
+   */
+  recordCompaction?(before: number): Promise<void>;
   /** Calls `tell` once if the log fails while no append is waiting: acknowledged entries may be lost. */
   onFailure(tell: (error: MemoirError) => void): void;
   /**

@@ -83,6 +83,11 @@ export function notKeptError({ head }: Bounds, what: string, requested: number, 
   return new MemoirError('OffsetCompacted', message, { requested, floor, head });
 }
 
+/** The oldest entry of a stored log that does not count as deleted. */
+export function oldestRetained(log: { readonly floor: number; readonly compactedBefore?: number | undefined }): number {
+  return Math.max(log.floor, log.compactedBefore ?? 0);
+}
+
 export function isCompacted(error: unknown): boolean {
   return error instanceof MemoirError && error.code === 'OffsetCompacted';
 }

@@ -3,7 +3,7 @@ import type { Events, NoEvents } from '../codecs/definitions/event-types.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
 import type { Batch } from '../log/batch.js';
 import { offsetAtTime } from '../log/format/stored-entries.js';
-import { timeOfBound } from '../log/position.js';
+import { compactedError, oldestRetained, timeOfBound } from '../log/position.js';
 import { onAbort, type Abort } from '../platform/async/abort.js';
 import { invalidDefinition as invalid } from '../platform/errors.js';
 import { platform } from '../platform/platform.js';
@@ -83,9 +83,11 @@ export async function* readLog<
       current: currentSchema(settings),
       scheduler: platform,
     };
-    let next = from === undefined ? source.floor : Math.max(1, first);
+    const floor = oldestRetained(source);
+    let next = from === undefined ? floor : Math.max(1, first);
     // Start one batch earlier, to detect if the log has deleted batches from the requested period.
     if (since !== undefined) next = Math.max(1, await offsetAtTime(source, since - 1));
+    if (next < floor) throw compactedError(source, next, floor);
     let mayBeginLater = from === undefined;
     for (let isRead = false; !isRead;) {
       try {

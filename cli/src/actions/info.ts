@@ -1,6 +1,6 @@
-import type { LogSummary, LogWriter } from 'memoir/log/file';
+import type { FileSummary, LogSummary, LogWriter } from 'memoir/log/file';
 
-import { formatBytes, sizeOf } from '../output/byte-size.js';
+import { formatBytes, sizeOf, type Files } from '../output/byte-size.js';
 import { filesWithSchemas, inspectFolder } from '../data/folder.js';
 import { locate, type DataOptions } from '../data/locate.js';
 import type { StoreSchema } from '../data/schema.js';
@@ -26,25 +26,34 @@ export async function runInfo(
   await terminal.write(json ? `${JSON.stringify(asJson(summary, schema))}\n` : asText(summary, schema));
 }
 
+function filesOf({ files }: LogSummary, wanted: FileSummary['kind']): Files {
+  return { files: files.filter(({ kind }) => kind === wanted) };
+}
+
 function asJson(summary: LogSummary, schema: StoreSchema): unknown {
   const { files, ...rest } = summary;
   return {
     ...rest,
     bytes: sizeOf(summary),
+    logBytes: sizeOf(filesOf(summary, 'segment')),
+    snapshotBytes: sizeOf(filesOf(summary, 'snapshot')),
     ...schemaJson(schema),
     files: files.map(({ kind, file, offset, bytes, format }) => ({ kind, file, offset, bytes, format })),
   };
 }
 
 function asText(summary: LogSummary, schema: StoreSchema): string {
-  const { dir, files, floor, head } = summary;
-  const segments = files.filter(({ kind }) => kind === 'segment');
-  const snapshots = files.length - segments.length;
-  const counts = `${countOf(segments.length, 'log file')} and ${countOf(snapshots, 'snapshot')}`;
+  const { dir, files, floor, head, indexBytes } = summary;
+  const [segments, snapshots] = [filesOf(summary, 'segment'), filesOf(summary, 'snapshot')];
+  const parts = [
+    `${formatBytes(sizeOf(segments))} in ${countOf(segments.files.length, 'log file')}`,
+    `${formatBytes(sizeOf(snapshots))} in ${countOf(snapshots.files.length, 'snapshot')}`,
+    ...(indexBytes === undefined ? [] : [`${formatBytes(indexBytes)} in indexes`]),
+  ];
   const faults = files.filter(({ fault }) => fault !== undefined);
   const lines = [
     `folder   ${dir}`,
-    `size     ${formatBytes(sizeOf(summary))} in ${counts}`,
+    `size     ${formatBytes(sizeOf(summary))}: ${parts.join(', ')}`,
     `batches  ${head < floor ? `none after ${head}` : `${floor} to ${head}`}`,
     `writer   ${writerText(summary.writer, summary.isClean)}`,
     ...faults.map(({ file, fault }) => `damaged  ${file} ${printable(fault!)}: run "memoir verify ${dir}"`),

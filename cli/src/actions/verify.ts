@@ -24,14 +24,14 @@ export async function runVerify(
   const summary = await inspectFolder(dir);
   const { bytes } = new ReadProgress(terminal, `verifying ${dir}`, sizeOf(summary));
   const report = await fileLog({ dir, onRead: bytes }).verify();
-  const isTorn = !report.isWhole && (await hasTornTail(dir, report));
+  const isTorn = report.hasInterruptedAppend === true;
   if (json) await terminal.write(`${JSON.stringify({ ...report, hasInterruptedAppend: isTorn })}\n`);
   else await terminal.write(reportText(report, isTorn));
   warnOfSkipped(terminal, report.skipped);
   warnOfDivergence(terminal, report);
   if (report.isWhole || isTorn) return;
   if (!hasState(report)) throw new Failure(EXIT.damaged, `${dir} is damaged beyond repair: use another backup`);
-  const repair = `"memoir repair ${dir}" keeps batches up to ${report.head}`;
+  const repair = `"memoir repair ${dir}" keeps ${keptText(report)}`;
   if (!(await isBackup(dir)))
     throw new Failure(EXIT.damaged, `${dir} is damaged. ${repair}. With --from, it restores the rest from a backup`);
   const lastResort = `Only if there is no whole one: ${repair}, but a partial copy can have values that were erased`;
@@ -46,28 +46,9 @@ function hasState({ files, floor }: LogReport): boolean {
   return floor === 1 || files.some(({ kind, fault }) => kind === 'snapshot' && fault === undefined);
 }
 
-/**
- * True if the only fault is an append that is under way, or that a crash has interrupted: a reader of the log, which
- * tells that from damage, accepts the log.
- */
-async function hasTornTail(dir: string, { files, lost, missing, faults: others }: LogReport): Promise<boolean> {
-  if (others !== undefined) return false;
-  const newest = files.findLast(({ kind }) => kind === 'segment');
-  const faults = files.filter(({ fault }) => fault !== undefined);
-  if (lost !== undefined || missing !== undefined || faults.some((file) => file !== newest)) return false;
-  try {
-    const reader = await fileLog({ dir }).follow();
-    try {
-      // A follower reports damage at the end of the log only after seeing it three times.
-      await reader.look();
-      await reader.look();
-    } finally {
-      await reader.close();
-    }
-    return true;
-  } catch {
-    return false;
-  }
+function keptText({ floor, head }: LogReport): string {
+  if (head > 0 && floor > head) return `the state after batch ${head}, but no batches`;
+  return floor === 1 ? `batches up to ${head}` : `batches from ${floor} up to ${head}`;
 }
 
 function reportText(report: LogReport, isTorn: boolean): string {

@@ -7,8 +7,8 @@ import type { Terminal } from '../output/terminal.js';
 export function compactCommand(terminal: Terminal): Command {
   return new Command('compact')
     .description(
-      'Delete old batches to free disk space. Rows stay as they are, but older states are gone. ' +
-        'Only whole files or blocks from before the two newest snapshots are deleted. For a folder, stop the ' +
+      'Delete old batches and their snapshots to free disk space. Rows stay as they are, but older states are gone. ' +
+        'The batches after the two newest snapshots stay. For a folder, stop the ' +
         'program first.',
     )
     .argument('<data>', 'the data folder, or a PostgreSQL URL')

@@ -93,6 +93,8 @@ export class Retention {
   isLogReadable = false;
   /** Called before history is removed, so that pins with a limit of their own can be released. */
   readonly onTrim = new Set<() => void>();
+  /** Called when a program has called `compact`, so that a stored log can record it. */
+  onCompact: (() => void) | undefined;
   /** Set for a store that has the only copy of its batches. @throws `HistoryFull` */
   checkHeap: (() => void) | undefined;
 

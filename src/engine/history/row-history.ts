@@ -1,8 +1,8 @@
 import { equalPlain } from '../../codecs/values/equality.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { compareKeys, type Key } from '../../codecs/keys/key.js';
-import { sizeOf } from '../../codecs/values/plain-data.js';
-import { equalRows } from '../../codecs/values/unknown-fields.js';
+import { getOwn, setOwn, sizeOf } from '../../codecs/values/plain-data.js';
+import { equalRows, unknownFieldsOf } from '../../codecs/values/unknown-fields.js';
 import { offsetsIn, type OffsetRange } from '../../log/history/archive.js';
 import { kindOf, type AnyBatch, type AnyChange, type ChangeKind, type Meta } from '../../log/batch.js';
 import type { Log } from '../../log/log.js';
@@ -67,10 +67,33 @@ export function* historyOf(
     if (change === undefined) continue;
     const previous = (isLastEnough ? older.pop() : older.at(-1))?.after;
     // A change's `before` usually equals the previous `after`. Share that object to save memory.
-    older.push(rowChangeOf(batch, equalRows(previous, change.before) ? previous : change.before, change.after));
-    limit?.add(sizeOf(change.after) + sizeOf(batch.meta));
+    const before = equalRows(previous, change.before) ? previous : change.before;
+    const { after, bytes } = shareLargeValues(before, change.after);
+    older.push(rowChangeOf(batch, before, after));
+    limit?.add(bytes + sizeOf(batch.meta));
   }
   return older.concat(newer);
+}
+
+/** A smaller value is not worth a copy of its row. */
+const SHARED_BYTES_MIN = 512;
+
+/**
+ * Each decoded version of a row has its own copy of a large value, even if the update has not changed it. Returns
+ * a row that has the values of `before` in their place, and the size of the rest.
+ */
+function shareLargeValues(before: Row | undefined, after: Row | undefined): { after: Row | undefined; bytes: number } {
+  let bytes = sizeOf(after);
+  if (bytes < SHARED_BYTES_MIN || before === undefined || after === undefined || unknownFieldsOf(after) !== undefined)
+    return { after, bytes };
+  const shared = { ...after };
+  for (const [name, value] of Object.entries(after)) {
+    const size = sizeOf(value);
+    if (size < SHARED_BYTES_MIN || !equalPlain(getOwn(before, name), value)) continue;
+    setOwn(shared, name, before[name]);
+    bytes -= size;
+  }
+  return { after: Object.isFrozen(after) ? Object.freeze(shared) : shared, bytes };
 }
 
 /** Finds a row's changes in a range of offsets, using its in-memory versions instead of scanning batches. */

@@ -69,7 +69,7 @@ export interface FolderCopy extends Pick<NodeFolder, 'readSnapshot'> {
 }
 
 /** Entries and snapshots that are not part of the log yet. */
-export interface StagedHistory extends Pick<ByteLog, 'append'> {
+export interface StagedHistory extends Pick<ByteLog, 'append'>, Pick<IndexableLog, 'endSegment'> {
   /** Also makes the appended entries durable. @throws (rejects) `Damaged` if the checksum is wrong */
   saveSnapshot(bytes: Uint8Array): Promise<void>;
   /** Commits the staged history, which becomes part of the log when the log is next opened. */

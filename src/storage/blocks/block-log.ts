@@ -6,6 +6,7 @@ import { lineageAfterCrash } from '../../log/lineage.js';
 import { BlockAncestry } from './ancestry.js';
 import { BlockAppender, type BlockChanges, type SendBlock } from './block-appender.js';
 import { follows, isLost, renewedError } from './block-chain.js';
+import { writeFloor } from './block-floors.js';
 import { BlockPositions } from './block-positions.js';
 import { IndexUpdater } from './block-indexes/index-updater.js';
 import { BlockReader } from './block-reader.js';
@@ -153,6 +154,10 @@ export class BlockLog extends BlockReader implements ByteLog {
       this.moveTo(block);
       if (!isOwn) continue;
       this.warning = copy === undefined ? renewedError(before.head, block) : copiedError(before.head, block);
+      await this.findFloor();
+      // New batches get the offsets of the lost ones, and must not count as deleted.
+      const next = block.head + 1;
+      if (this.compactedBefore > next) await writeFloor(this.#store, block.generation, next, (other) => other !== next);
       return this.shelf.deleteOrphans();
     }
   }
@@ -197,6 +202,13 @@ export class BlockLog extends BlockReader implements ByteLog {
   override async compact(before: number): Promise<void> {
     await super.compact(before);
     this.#indexUpdater?.check(this.newest!);
+  }
+
+  async recordCompaction(before: number): Promise<void> {
+    const newest = this.newest!;
+    await this.checkKept(newest);
+    await writeFloor(this.#store, newest.generation, before);
+    await this.findFloor();
   }
 
   get notReached(): readonly string[] {

@@ -6,6 +6,7 @@ import type { AsyncIndex, Indexer } from '../../log/stored/indexed-log.js';
 import { isCompacted } from '../../log/position.js';
 import { RetentionRecord } from '../../log/retention/retention-record.js';
 import { follows, isLost, lostBlockError, missingBlockError, readBlock, rewoundError } from './block-chain.js';
+import { readFloor } from './block-floors.js';
 import { LogIndexes } from './block-indexes/log-indexes.js';
 import { BlockLocator } from './block-locator.js';
 import type { BlockStore, IdleCall } from './block-store.js';
@@ -28,6 +29,7 @@ export class BlockReader implements ReadableLog {
   newest: Block | undefined;
   /** The number of erasures reflected in the data read so far. It can exceed `newest.erasure`. */
   erasure = 0;
+  compactedBefore = 0;
   /** The highest number of erasures in any block that was read. */
   #erasureMet = 0;
   #firstIndex = 1;
@@ -138,11 +140,11 @@ export class BlockReader implements ReadableLog {
     await this.findFloor();
   }
 
-  /** Looks for the oldest block. */
+  /** Looks for the oldest block, and for the record of a compaction. */
   async findFloor(): Promise<void> {
     while (this.newest !== undefined) {
-      const { first } = await this.#store.range();
-      const { start } = this.newest;
+      const { start, generation } = this.newest;
+      const [{ first }, recorded] = await Promise.all([this.#store.range(), readFloor(this.#store, generation)]);
       const index = Math.max(first, start);
       try {
         const oldest = await readBlock(this.#store, index);
@@ -150,6 +152,7 @@ export class BlockReader implements ReadableLog {
         if ((this.newest as Block | undefined)?.start !== start) continue;
         this.#floor = firstOffset(oldest);
         this.#firstIndex = index;
+        this.compactedBefore = recorded;
         return;
       } catch (error) {
         // The block was removed in the meantime.

@@ -73,8 +73,9 @@ export interface FileLogOptions {
   readonly keep?: Keep;
   /**
    * How often a snapshot is written, in batches or bytes of batches. Default: when the log has grown by the size of the
-   * last snapshot, and by at least 4 MiB. `close` then also saves a small one if the log has grown by 256 KiB. If a
-   * snapshot cannot be written, `onError` is called and the store continues.
+   * last snapshot, and by at least 4 MiB, on the disk. `close` then also saves a small one if the log has grown by
+   * 256 KiB. If a snapshot cannot be written, `onError` is called and the store continues. Each snapshot begins a new
+   * log file, and opening a folder takes longer if it has thousands of them.
    *
    * While a snapshot is saved, the log may grow by 2 MiB, plus half of what the snapshot has written. Beyond that,
    * transactions resolve later until it has caught up. That also holds for shared logs and nodes, but not with
@@ -139,8 +140,9 @@ export interface FileLogPlan extends LogPlan {
    */
   repair(options?: RepairOptions): Promise<LogRepair>;
   /**
-   * Deletes old history for good, also on a disk without free space. It removes whole files, and keeps the batches that
-   * follow the two newest intact snapshots, and those that a named consumer has not read. The log must be closed.
+   * Deletes old history for good, also on a disk without free space. It keeps the batches that follow the two newest
+   * intact snapshots, and those that a named consumer has not read. It also deletes the snapshots that a store would
+   * not keep. The log must be closed.
    * @throws `LogLocked`, `OptionInvalid`, `Damaged`; `LogRefused` without a snapshot, and for the folder of a node
    */
   compact(options: CompactOptions): Promise<CompactedLog>;

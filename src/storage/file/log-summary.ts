@@ -3,6 +3,7 @@ import { ByteReader } from '../../codecs/bytes/byte-reader.js';
 import { readHead, type ContainerHead } from '../../codecs/bytes/avro-container.js';
 import { ValueError } from '../../codecs/bytes/value-error.js';
 import { SNAPSHOT_FORMAT } from '../../log/format/snapshot-layout.js';
+import { recordedFloor } from './compaction/floor-file.js';
 import { readIfExists, readRange } from './files/atomic-write.js';
 import { checkAccess, unreadableError } from './files/file-errors.js';
 import { indexesIn } from './files/file-names.js';
@@ -25,7 +26,7 @@ export interface LogSummary {
   readonly dir: string;
   /** Empty if the folder has no log. */
   readonly lineage: string;
-  /** The offset of the oldest entry in the log. */
+  /** The offset of the oldest retained entry. The files may still have earlier ones, which were deleted. */
   readonly floor: number;
   /** The offset of the newest entry in the log. */
   readonly head: number;
@@ -58,6 +59,8 @@ export interface FileSummary {
   /** The offset of the snapshot, or of the first entry of the segment. */
   readonly offset: number;
   readonly format?: string;
+  /** The lineage that the log had when the file was written. */
+  readonly lineage?: string;
   /** How rows are encoded. */
   readonly codec?: string;
   /** The schema of its data, as text: for `storedDefinitions`. */
@@ -94,10 +97,13 @@ export async function summarizeLog(host: Host, dir: string): Promise<LogSummary>
   let indexBytes = 0;
   for (const [, name] of indexesIn(names))
     indexBytes += (await host.disk.identity?.(`${dir}/${name}`).catch(() => undefined))?.bytes ?? 0;
+  const ends = segments.map((_, i) => ({ lineage: files[i]!.lineage, last: (segments[i + 1]?.[0] ?? head + 1) - 1 }));
+  const first = start === undefined ? (segments[0]?.[0] ?? head + 1) : start.offset + 1;
+  const recorded = recordedFloor(names, () => ends);
   return {
     dir,
     lineage: marker?.lineage ?? end?.lineage ?? '',
-    floor: start === undefined ? (segments[0]?.[0] ?? head + 1) : start.offset + 1,
+    floor: Math.max(first, recorded),
     head,
     isClean: marker !== undefined,
     ...(writer && { writer }),
@@ -120,7 +126,8 @@ async function summarizeFile(
       const { notes, isChanged } = await readFileHead(file, bytes);
       if (isChanged) return { ...about, bytes, fault: 'has a damaged header' };
       const format = notes.get('memoir.format') ?? '';
-      const found = { ...about, bytes, format, codec: notes.get('memoir.codec') ?? '' };
+      const lineage = notes.get('memoir.lineage') ?? '';
+      const found = { ...about, bytes, format, lineage, codec: notes.get('memoir.codec') ?? '' };
       if (Number(format) > (about.kind === 'segment' ? Number(FORMATS.at(-1)) : SNAPSHOT_FORMAT))
         return { ...found, fault: `has format ${format}, which is newer` };
       const history = notes.get(HISTORY_NOTE);

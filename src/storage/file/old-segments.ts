@@ -1,4 +1,5 @@
 import type { IndexedLog, Indexer } from '../../log/stored/indexed-log.js';
+import { writeFloor } from './compaction/floor-file.js';
 import type { FileLogSettings } from './file-log-settings.js';
 import { refusedError } from './files/file-errors.js';
 import { removeObsolete } from './files/obsolete-files.js';
@@ -81,6 +82,19 @@ export class OldSegments {
     } catch (cause) {
       throw refusedError(`cannot remove old segments in ${dir}`, cause);
     }
+  }
+
+  /** As in `ByteLog`. The log must be synced. */
+  async recordCompaction(before: number): Promise<void> {
+    const { host, dir } = this.#settings;
+    const list = this.#list;
+    // Without a batch, the newest segment can be replaced by one of another lineage.
+    const segment = list.all.findLast(({ base }) => base <= list.head);
+    if (before <= list.compactedBefore || segment === undefined) return;
+    await writeFloor(host.disk, dir, before, segment.header.lineage).catch((cause: unknown) => {
+      throw refusedError(`cannot record in ${dir} that the batches before ${before} are deleted`, cause);
+    });
+    list.compactedBefore = before;
   }
 
   /** Unlike `compact`, it removes every entry before an offset, at once. The newest segment must be closed. */

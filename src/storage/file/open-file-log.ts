@@ -37,7 +37,8 @@ export async function openFileLog(
         ? recoverFolder(fenced.host, dir, settings.codecs, found, verifiedBy(standby))
         : recoverNodeFolder(fenced, found));
       await lock.settle();
-      const opened = new FileLog(fenced, admit === undefined ? log : await admit(log, lock), lock, warning);
+      const admitted = admit === undefined ? log : await admit(log, lock);
+      const opened = new FileLog(fenced, { ...admitted, names: await host.disk.list(dir) }, lock, warning);
       return Object.assign(opened, { wasAbandoned: lock.wasAbandoned });
     } catch (error) {
       // the first error is the one to report

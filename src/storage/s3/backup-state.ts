@@ -35,6 +35,8 @@ export interface Generation {
   /** The fingerprint of the newest schema, which may have no batch yet. */
   readonly schema: string | undefined;
   readonly retention: string | undefined;
+  /** The offset before which the log has deleted its history, if it has. The backup may still have that history. */
+  readonly compactedBefore?: number | undefined;
   /** The content of the log's `consumers` file. */
   readonly consumers: string;
 }

@@ -91,18 +91,14 @@ export class SourceFolder {
     // Also reopen an empty log: without segments, its follower would not notice a change of lineage.
     if (version !== this.#version || this.#follower?.head === 0) await this.close();
     this.#version = version;
-    if (this.#follower === undefined) {
-      this.#follower = await followFileLog(this.#host, this.#dir);
-      // Poll once more, since a follower reports a damaged tail only on its third poll.
-      await this.#follower.look();
-    }
-    await this.#follower.look();
+    if (this.#follower === undefined) this.#follower = await followFileLog(this.#host, this.#dir);
+    else await this.#follower.look();
     return this.#follower;
   }
 
   /** Fixes the log at its current head. Undefined if a snapshot is newer: it may have replaced one that is needed. */
   async #freeze(follower: Follower): Promise<FrozenLog['log'] | undefined> {
-    const { lineage, floor, head, erasure, retention } = follower;
+    const { lineage, floor, compactedBefore, head, erasure, retention } = follower;
     const schema = await follower.newestSchema?.();
     const snapshots = await follower.shelf.list();
     const [newest = 0] = snapshots;
@@ -112,6 +108,7 @@ export class SourceFolder {
     return {
       lineage,
       floor,
+      compactedBefore,
       head,
       erasure,
       retention,

@@ -20,6 +20,8 @@ export interface GenerationChoice {
   readonly generation?: number | undefined;
   /** True to leave out the snapshots that no restore needs. */
   readonly isMinimal?: boolean;
+  /** True if the history that the source has deleted stays deleted. Otherwise a restore can undo a wrong deletion. */
+  readonly keepsDeletions?: boolean;
 }
 
 /** Reads a generation of a backup as a log. */
@@ -28,6 +30,7 @@ export class StoredGeneration implements ReadableLog {
   readonly lineage: string;
   readonly erasure: number;
   readonly floor: number;
+  readonly compactedBefore: number | undefined;
   readonly head: number;
   readonly releases: Chain['releases'];
   readonly shelf: ReadableSnapshotStore;
@@ -52,6 +55,7 @@ export class StoredGeneration implements ReadableLog {
     this.erasure = this.generation.erasure;
     this.releases = chain.releases;
     this.floor = chain.floor;
+    this.compactedBefore = choice.keepsDeletions === true ? this.generation.compactedBefore : undefined;
     this.head = this.generation.head;
     const known = chain.snapshots.filter(({ generation }) => generation <= number);
     const chosen = known.filter((_, i) => !isMinimal || isEssential(known, i));

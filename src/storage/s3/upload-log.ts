@@ -2,6 +2,7 @@
 import type { ReadableLog, WrittenSchema } from '../../log/byte-log.js';
 import { originOf, type FrozenLog } from '../file/backup/copy-contents.js';
 import { isSameList } from '../file/backup/set-releases.js';
+import { oldestRetained } from '../../log/position.js';
 import { encodePositions } from '../../log/format/consumer-positions.js';
 import type { BackupState, Chain, Generation } from './backup-state.js';
 import { encodeRanges, writeRange } from './batch-ranges.js';
@@ -30,6 +31,7 @@ export async function generationOf(
     environment,
     schema: (await log.newestSchema?.())?.fingerprint,
     retention: log.retention?.text,
+    compactedBefore: oldestRetained(log) > 1 ? oldestRetained(log) : undefined,
     consumers: new TextDecoder().decode(encodePositions(positions)),
   };
 }

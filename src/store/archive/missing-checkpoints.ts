@@ -13,12 +13,12 @@ import { definitionsOf } from '../../engine/tables/engine-definitions.js';
 import { Engine } from '../../engine/tables/engine.js';
 import type { FullParts } from '../full-parts.js';
 import { readState } from '../../features/snapshots/read-state.js';
-import { bytesBetween, spacingFor, type LogSizes, type SizedSnapshot } from './checkpoint-spacing.js';
+import { bytesBetween, spacingFor, type LogSizes, type SizedSnapshot } from '../../log/retention/kept-snapshots.js';
 import { runSteps } from '../../platform/async/steps.js';
 
 /**
- * A gap between checkpoints is filled if it reaches this multiple of the minimum spacing. The snapshots that a store
- * saves automatically are closer than that.
+ * A gap between checkpoints is filled if its batches take this multiple of the minimum spacing in the log. The
+ * snapshots that a store saves automatically are closer than that.
  */
 const GAP_FACTOR = 4;
 /** New checkpoints use this multiple of the minimum spacing, so that they are kept if the state grows a little. */

@@ -29,7 +29,16 @@ export async function copyHistory({ source, stage, end, head }: HistoryCopy): Pr
   const first = continues ? head + 1 : floor;
   const staged = await stage(end.lineage, continues ? undefined : floor);
   try {
-    await copyEntries(source, staged, first, end.offset);
+    // As in the source, the batch after each snapshot begins a segment.
+    let next = first;
+    for (const last of [
+      ...snapshots.filter((offset) => offset >= first && offset < end.offset).reverse(),
+      end.offset,
+    ]) {
+      await copyEntries(source, staged, next, last);
+      staged.endSegment?.(last);
+      next = last + 1;
+    }
     const oldest = continues ? first : first - 1;
     let hasState = continues || floor === 1;
     for (const offset of snapshots)

@@ -84,6 +84,11 @@ export class NodeWriter extends DurableWriter {
     return this.#parts.durableLog.begin();
   }
 
+  /** An append goes to the cluster. The folder gets its batches later, and ends the segment at the right one. */
+  protected override get isAppending(): boolean {
+    return false;
+  }
+
   protected override flush(): Promise<void> {
     return this.#parts.durableLog.flush();
   }

@@ -67,6 +67,8 @@ export class SwappableLog implements ByteLog, IndexableLog {
   #gathering: Cancellation | undefined;
   #failure: MemoirError | undefined;
   #isIndexing = false;
+  /** The offset of the newest snapshot, at which the folder's segment ends. */
+  #segmentEnd = 0;
   #closed: Promise<void> | undefined;
 
   private constructor(parts: SwappableLogParts, folder: NodeLog, schema: WrittenSchema | undefined) {
@@ -89,6 +91,14 @@ export class SwappableLog implements ByteLog, IndexableLog {
 
   get floor(): number {
     return this.folder.floor;
+  }
+
+  get compactedBefore(): number | undefined {
+    return this.folder.compactedBefore;
+  }
+
+  get packingRatio(): number | undefined {
+    return this.folder.packingRatio;
   }
 
   get shelf(): NodeLog['shelf'] {
@@ -128,6 +138,15 @@ export class SwappableLog implements ByteLog, IndexableLog {
 
   compact(before: number): Promise<void> {
     return this.folder.compact(before);
+  }
+
+  recordCompaction(before: number): Promise<void> {
+    return this.runExclusive(async () => await this.folder.recordCompaction?.(before));
+  }
+
+  endSegment(offset: number): void {
+    this.#segmentEnd = offset;
+    this.folder.endSegment?.(offset);
   }
 
   async markKept(): Promise<void> {
@@ -234,7 +253,7 @@ export class SwappableLog implements ByteLog, IndexableLog {
     const { folder } = this;
     for (const { bodies, schema, bytes } of this.#unwritten.splice(0)) {
       try {
-        this.writing = bodies.length > 0 ? folder.append(bodies, schema) : folder.recordSchema?.(schema);
+        this.writing = bodies.length > 0 ? this.#append(bodies, schema) : folder.recordSchema?.(schema);
         await this.writing;
       } catch (error) {
         throw this.fail(error);
@@ -246,6 +265,14 @@ export class SwappableLog implements ByteLog, IndexableLog {
       this.#pinned = folder.head < this.head ? this.pin?.(folder.head) : undefined;
       pinned?.release();
     }
+  }
+
+  /** One append goes into one segment, so a group is split at a snapshot. */
+  async #append(bodies: readonly Uint8Array[], schema: WrittenSchema): Promise<void> {
+    const { folder } = this;
+    const count = Math.max(0, this.#segmentEnd - folder.head);
+    for (const part of [bodies.slice(0, count), bodies.slice(count)])
+      if (part.length > 0) await folder.append(part, schema);
   }
 }
 

@@ -1,5 +1,6 @@
 import type { NamedConsumers } from '../../features/consumers/named-consumers.js';
 import type { RecoveredState } from '../../features/snapshots/recovered-state.js';
+import { oldestRetained } from '../../log/position.js';
 import { DEFAULT_KEEP } from '../../log/retention/retention-options.js';
 import { platform } from '../../platform/platform.js';
 import type { ArchivedLog } from '../archive/log-archive.js';
@@ -31,7 +32,7 @@ export function needsDecoded({ keep, projections }: FullSettings): boolean {
 /** The largest window that `keep` allows. @param defaultBatches applies if `keep` limits only the age or the size */
 export function fullWindow({ keep }: FullSettings, log: ArchivedLog, defaultBatches = Infinity): HistoryWindow {
   const batches = keep === 'all' ? Infinity : (keep.batches ?? defaultBatches);
-  return { firstOffset: () => log.head + 1 - batches };
+  return { firstOffset: () => Math.max(log.head + 1 - batches, Math.min(oldestRetained(log), log.head + 1)) };
 }
 
 /** The window that `keep` allows, without older batches if they can be read on demand. */
@@ -43,7 +44,8 @@ export function defaultWindow(settings: FullSettings, log: ArchivedLog): History
     firstOffset(snapshot) {
       const first = full.firstOffset(snapshot);
       if (snapshot === undefined) return first;
-      if (settings.hasDefaultKeep && log.head - snapshot.head > RECOVERED_MAX) return log.head + 1 - RECOVERED_MAX;
+      if (settings.hasDefaultKeep && log.head - snapshot.head > RECOVERED_MAX)
+        return Math.max(first, log.head + 1 - RECOVERED_MAX);
       // If a wrong clock has dated the newest batch in the future, loading it corrects its time.
       return Math.max(first, snapshot.at > platform.clock() ? snapshot.head : snapshot.head + 1);
     },

@@ -22,6 +22,15 @@ const LIMITS: GrowthLimits = { bytesMin: 2 ** 22, closingBytesMin: 2 ** 18, appe
 /** With this many bytes, the number of appends no longer matters. */
 const ENOUGH_BYTES = 2 ** 23;
 
+/**
+ * Each snapshot begins a new segment, which stores the updated rows whole again. So the growth of a folder counts after
+ * packing. A replay has to restore the batches, so no more than this ratio of packing counts.
+ */
+const PACKING_RATIO_MAX = 16;
+
+/** By default, a segment ends at this size anyway, so packing delays no snapshot beyond it. */
+const PACKED_BYTES_MAX = 2 ** 26;
+
 /** Decides when a snapshot is saved beside the log. */
 export class SnapshotSchedule {
   readonly #every: SnapshotEvery | undefined;
@@ -35,6 +44,8 @@ export class SnapshotSchedule {
   #snapshotBytes = 0;
   /** True while upgrades run: a snapshot would lack old fields that they read. */
   isPaused = false;
+  /** As in `IndexableLog`. */
+  packingRatio: () => number | undefined = () => undefined;
 
   /** @param every undefined to save one whenever the log has grown by the size of the last one, within the limits */
   constructor(every: SnapshotEvery | undefined, limits = LIMITS) {
@@ -48,7 +59,8 @@ export class SnapshotSchedule {
       const { bytesMin, appendsMin, appendBytes } = this.#limits;
       const growth = this.#bytes + this.#appends * appendBytes;
       if (this.#appends < appendsMin && growth < ENOUGH_BYTES) return false;
-      return growth >= Math.max(bytesMin, this.#snapshotBytes);
+      const packedMin = Math.max(bytesMin, Math.min(this.#snapshotBytes, PACKED_BYTES_MAX));
+      return growth >= this.#snapshotBytes && this.#packed(growth) >= packedMin;
     }
     const { batches = Infinity, bytes = Infinity } = this.#every;
     return this.#batches >= batches || this.#bytes >= bytes;
@@ -56,9 +68,17 @@ export class SnapshotSchedule {
 
   /** Whether to save a snapshot when the store is closed. Only a small one, which takes about 0.1 s. */
   get isDueAtClose(): boolean {
-    const { bytesMin, closingBytesMin } = this.#limits;
-    if (this.isPaused || this.#every !== undefined || this.#bytes >= bytesMin) return false;
-    return this.#bytes >= Math.max(closingBytesMin, this.#snapshotBytes);
+    if (this.isPaused || this.#every !== undefined) return false;
+    return this.hasGrown && Math.max(this.#packed(this.#bytes), this.#snapshotBytes) < this.#limits.bytesMin;
+  }
+
+  /** Whether the log has grown enough to pay for a snapshot that is not due yet. */
+  get hasGrown(): boolean {
+    return this.#bytes >= Math.max(this.#limits.closingBytesMin, this.#snapshotBytes);
+  }
+
+  #packed(bytes: number): number {
+    return bytes / Math.min(PACKING_RATIO_MAX, Math.max(1, this.packingRatio() ?? 1));
   }
 
   /** Counts the batches of an append after the last snapshot. */

@@ -17,7 +17,7 @@ import { verifySnapshotBytes } from '../../../log/format/snapshot-verifier.js';
 import { MemoirError } from '../../../platform/errors.js';
 import { platform } from '../../../platform/platform.js';
 import { inSlices, SLICE_MS } from '../../../platform/scheduling/time-slices.js';
-import { SNAPSHOTS_KEPT } from '../../snapshots/newest-snapshot.js';
+import { SNAPSHOTS_KEPT } from '../../../log/retention/kept-snapshots.js';
 import { encodeSnapshot } from '../../../log/format/snapshot-encoder.js';
 import { UnknownTables } from '../../../log/format/unknown-tables.js';
 import { NO_ROWS } from '../../snapshots/snapshot-loader.js';

@@ -13,6 +13,7 @@ import type {
 import { batchFormat } from '../../../log/format/batch-schema.js';
 import { codecOf, schemaInNotes } from '../../../log/format/schema-notes.js';
 import type { RetentionRecorder } from '../../../log/retention/retention-record.js';
+import type { IndexableLog } from '../../../log/stored/indexed-log.js';
 import { skippedSnapshot, type Skipped } from '../../../log/history/skipped.js';
 import { isDamage, isNeededByNode } from '../node/node-snapshots.js';
 import type { BackupRecord } from './backup-record.js';
@@ -48,7 +49,10 @@ export function originOf({ log, record, deletions = 0, divergedAt }: FrozenLog):
 
 /** The part of a log that a copy writes to. */
 export interface CopyTarget
-  extends Pick<ByteLog, 'lineage' | 'append' | 'recordSchema' | 'shelf' | 'positions'>, RetentionRecorder {
+  extends
+    Pick<ByteLog, 'lineage' | 'append' | 'recordSchema' | 'recordCompaction' | 'shelf' | 'positions'>,
+    RetentionRecorder,
+    Pick<IndexableLog, 'endSegment'> {
   readonly caps: Omit<LogCaps, 'durability'>;
 }
 
@@ -84,6 +88,8 @@ export async function copyContents(
   await copyEntries(settings, from, to, from.floor);
   const copied = await copySnapshots(settings, from, to, snapshots);
   if (from.floor > 1 && copied === 0) throw missingStateError(from);
+  const { compactedBefore = 0 } = from;
+  if (compactedBefore > from.floor) await to.recordCompaction?.(compactedBefore);
   const positions =
     source.movesConsumers === true ? positionsFor(to.lineage, from, source.positions) : source.positions;
   if (positions.length > 0) await to.positions!.save(positions);
@@ -92,14 +98,17 @@ export async function copyContents(
 /** Copies the entries from the offset `first` on, the newest schema, and the retention setting. */
 export async function copyEntries(
   { codecs, onRead }: CopySettings,
-  from: ReadableLog & RetentionRecorder,
+  from: ReadableLog & RetentionRecorder & Pick<IndexableLog, 'schemas'>,
   to: CopyTarget,
   first: number,
 ): Promise<void> {
   to.retention?.replace(from.retention?.text);
   const schemas = new Map<string, WrittenSchema>();
-  for await (const group of inGroups(from.read(first))) {
-    const { schema } = group[0]!;
+  // A snapshot that is still being saved is not listed yet, but the source has begun a segment after it.
+  const ends = new Set([...(await from.shelf.list()), ...(from.schemas?.() ?? []).map((range) => range.from - 1)]);
+  for await (const group of inGroups(from.read(first), ends)) {
+    const { schema, offset } = group[0]!;
+    if (ends.has(offset - 1)) to.endSegment?.(offset - 1);
     if (!schemas.has(schema.fingerprint)) schemas.set(schema.fingerprint, withCurrentFrames(schema, codecs));
     for (const entry of group) checkSize(entry, to);
     const bodies = group.map(({ body }) => body);
@@ -144,13 +153,16 @@ export function positionsFor(
   return positions.map((one) => (isValid(one) ? { ...one, lineage } : one));
 }
 
-/** Splits entries into groups of up to `GROUP_BYTES`, each with a single schema. */
-async function* inGroups(entries: AsyncIterable<LogEntry>): AsyncGenerator<readonly LogEntry[]> {
+/** Splits entries into groups of up to `GROUP_BYTES`, each with a single schema. @param ends end a group, too */
+async function* inGroups(
+  entries: AsyncIterable<LogEntry>,
+  ends: ReadonlySet<number>,
+): AsyncGenerator<readonly LogEntry[]> {
   let group: LogEntry[] = [];
   let bytes = 0;
   for await (const entry of entries) {
     const fits = bytes + entry.body.length <= GROUP_BYTES && entry.schema.fingerprint === group[0]?.schema.fingerprint;
-    if (!fits && group.length > 0) {
+    if ((!fits || ends.has(entry.offset - 1)) && group.length > 0) {
       yield group;
       group = [];
       bytes = 0;

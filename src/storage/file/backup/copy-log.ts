@@ -1,8 +1,8 @@
 import { MemoirError } from '../../../platform/errors.js';
 import { skippedSnapshot } from '../../../log/history/skipped.js';
-import { readRange, writeAll } from '../files/atomic-write.js';
+import { readRange, writeAll, writeAtomically } from '../files/atomic-write.js';
 import { toMemoirError } from '../files/file-errors.js';
-import { CONSUMERS, indexesIn, NODE_MARK, segmentsIn, snapshotName } from '../files/file-names.js';
+import { CONSUMERS, floorsIn, indexesIn, NODE_MARK, segmentsIn, snapshotName } from '../files/file-names.js';
 import type { FileLogSettings } from '../file-log-settings.js';
 import { removeFaultyIndexes } from '../segment-indexes/verify-indexes.js';
 import { openFileLog } from '../open-file-log.js';
@@ -171,6 +171,8 @@ async function copyFiles(disk: Disk, from: string, to: string): Promise<CopiedLo
     if (await copyIfExists(disk, `${from}/${name}`, `${to}/${snapshotName(offset)}`)) states.push(offset);
   // Indexes are also copied before the segments. Opening the copy removes those that do not match.
   for (const [, name] of indexesIn(names)) await copyIfExists(disk, `${from}/${name}`, `${to}/${name}`);
+  // A floor file is empty, and the writer may have replaced it by now.
+  for (const [, name] of floorsIn(names)) await writeAtomically(disk, to, name, []);
   let copied = 0;
   for (const [, name] of segments.toReversed()) {
     if (!(await copyIfExists(disk, `${from}/${name}`, `${to}/${name}`))) break;

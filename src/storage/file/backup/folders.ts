@@ -6,6 +6,7 @@ import {
   BACKUP_RECORD,
   CLAIM_FILE,
   CONSUMERS,
+  floorsIn,
   indexesIn,
   RESTORE_RECORD,
   segmentsIn,
@@ -38,7 +39,9 @@ const UNNUMBERED_FILES = [SHUTDOWN_MARKER, CONSUMERS, BACKUP_RECORD, RESTORE_REC
 
 /** The names that make up a log or a backup. */
 export function logFilesIn(names: readonly string[]): readonly string[] {
-  const numbered = [...segmentsIn(names), ...snapshotsIn(names), ...indexesIn(names)].map(([, name]) => name);
+  const numbered = [segmentsIn, snapshotsIn, indexesIn, floorsIn]
+    .flatMap((filesIn) => filesIn(names))
+    .map(([, name]) => name);
   const others = names.filter((name) => UNNUMBERED_FILES.includes(name));
   return [...numbered, ...setAsideIn(names), ...others].filter((name) => name !== UNFINISHED);
 }

@@ -1,8 +1,7 @@
-import { MemoirError } from '../../../platform/errors.js';
 import type { FrozenLog } from './copy-contents.js';
 import { followFileLog } from '../file-log-follower.js';
 import { openIfExists } from '../files/atomic-write.js';
-import { indexName, NODE_MARK, segmentsIn, SHUTDOWN_MARKER } from '../files/file-names.js';
+import { floorsIn, indexName, NODE_MARK, segmentsIn, SHUTDOWN_MARKER } from '../files/file-names.js';
 import { filePositionStore } from '../files/file-position-store.js';
 import { hasCode, type Disk, type DiskFile } from '../host/disk.js';
 import type { Host } from '../host/host.js';
@@ -43,13 +42,7 @@ export async function withFrozenFolder<A>(
         const { record, missing } = files;
         checkComplete(path, missing);
         const log = await followFileLog({ ...host, disk: files.asDisk() }, dir);
-        // Poll twice more: a follower reports a damaged tail only on its third poll, as an append may be in progress.
-        await log.look();
-        await log.look();
         checkComplete(path, missingBatches(log.head, record?.manifest));
-        const [newest = 0] = await log.shelf.list();
-        if (newest > log.head)
-          throw new MemoirError('Damaged', `${path} has lost the entries ${log.head + 1} to ${newest}`, { file: path });
         const isOfNode = (await disk.list(dir)).includes(NODE_MARK);
         const releases = await readSetReleases(disk, dir);
         const verdict = await readVerdict(disk, dir);
@@ -86,6 +79,7 @@ class PinnedFiles {
       this.record = await readCompletedBackup(disk, dir);
       this.missing = await missingFiles(disk, dir, this.record?.manifest);
       await this.#openIfExists(SHUTDOWN_MARKER);
+      for (const [, name] of floorsIn(await disk.list(dir))) await this.#openIfExists(name);
       // List snapshots before segments, so that the listed segments reach every listed snapshot.
       const { snapshots } = logFilesOf(await disk.list(dir), await readShutdownMarker(this.asDisk(), dir));
       const all = segmentsIn(await disk.list(dir));

@@ -36,7 +36,7 @@ export async function logUntil(
   laterReleases?: 'keep' | 'forget',
   onWarning: (warning: MemoirError) => void = platform.onError,
 ): Promise<LogUntil> {
-  const { lineage, floor, erasure, retention } = log;
+  const { lineage, floor, compactedBefore = 0, erasure, retention } = log;
   const usable = await usableSnapshots(log);
   const oldest = floor === 1 ? 0 : usable[0];
   if (oldest === undefined) throw missingStateError(log);
@@ -61,6 +61,8 @@ export async function logUntil(
     log: {
       lineage,
       floor,
+      // At an earlier moment, the history was not deleted yet.
+      compactedBefore: compactedBefore <= head + 1 ? compactedBefore : undefined,
       head,
       erasure,
       retention,

@@ -3,13 +3,15 @@
 // - There is no reserve file for a full disk: each tenant would pay for one, and another process could take the freed
 //   space.
 import { checkFlag, checkOptions, MemoirError, show } from '../../../platform/errors.js';
+import { neededSnapshots, surplusSnapshots, type SizedSnapshot } from '../../../log/retention/kept-snapshots.js';
 import { removeManifest } from '../backup/backup-record.js';
 import { removeAll } from '../backup/folders.js';
-import { followFileLog } from '../file-log-follower.js';
+import { followFileLog, type FileFollower } from '../file-log-follower.js';
 import { cleanUpFolder } from '../files/atomic-write.js';
 import { toMemoirError } from '../files/file-errors.js';
-import { indexesIn, segmentsIn, snapshotsIn } from '../files/file-names.js';
+import { indexesIn, segmentsIn, snapshotName } from '../files/file-names.js';
 import { filePositionStore } from '../files/file-position-store.js';
+import type { Disk } from '../host/disk.js';
 import type { Host } from '../host/host.js';
 import { fencedDisk } from '../lock/fenced-disk.js';
 import { diskWithoutWriter } from '../lock/without-writer.js';
@@ -20,7 +22,9 @@ import { finishReset } from '../recovery/log-reset.js';
 import { finishReplacement } from '../recovery/replacement-files.js';
 import { readShutdownMarker } from '../recovery/shutdown-marker.js';
 import { isNoSpace } from '../segments/segment-file.js';
-import { firstNeededBatch, validPositions } from './first-needed.js';
+import { FileSnapshotStore } from '../snapshots/file-snapshot-store.js';
+import { firstNeededBatch, laggingConsumers, snapshotChecker } from './first-needed.js';
+import { writeFloor } from './floor-file.js';
 
 /** Options of `FileLogPlan.compact`. */
 export interface CompactOptions {
@@ -73,20 +77,43 @@ async function removeOldFiles(
   const positions = ignoreConsumers ? [] : await filePositionStore(disk, dir).load();
   // The follower keeps no file open between reads, so it need not be closed.
   const log = await followFileLog(host, dir);
-  const needed = await firstNeededBatch(log, positions, keep);
+  const isIntact = snapshotChecker(log);
+  const needed = await firstNeededBatch(log, positions, keep, isIntact);
   const names = await disk.list(dir);
-  const floor = segmentsIn(names).findLast(([base]) => base <= needed)?.[0] ?? log.floor;
-  const indexes = indexesIn(names).filter(([base]) => base < floor);
-  const snapshots = snapshotsIn(names).filter(([offset]) => offset < floor - 1);
-  const unused = [...indexes, ...snapshots].map(([, name]) => name);
+  const firstStored = segmentsIn(names).findLast(([base]) => base <= needed)?.[0] ?? log.floor;
+  const indexes = indexesIn(names).filter(([base]) => base < firstStored);
+  const snapshots = await unneededSnapshots(disk, dir, log, Math.max(needed, log.floor), isIntact);
   // The manifest of a backup names the old files. On a full disk, it can be rewritten only once they are gone.
   await removeManifest(disk, dir).catch(ignoreNoSpace);
-  await removeSegmentsBefore(disk, dir, floor);
-  await removeAll(disk, dir, unused);
+  await removeSegmentsBefore(disk, dir, firstStored);
+  await removeAll(disk, dir, [...indexes.map(([, name]) => name), ...snapshots.map(snapshotName)]);
   await disk.syncDir(dir);
   await removeManifest(disk, dir);
-  const lagging = validPositions(log, positions).filter(({ offset }) => offset < log.head - keep);
-  return { floor, head: log.head, ...(lagging.length > 0 && { heldBy: lagging.map(({ name }) => name) }) };
+  let floor = Math.max(firstStored, log.compactedBefore);
+  if (needed > floor) {
+    // A snapshot is saved only after its batches are synced, so the deleted ones are.
+    const { lineage } = log.segments.findLast(({ base }) => base < needed)!.header;
+    await writeFloor(disk, dir, needed, lineage).then(() => (floor = needed), ignoreNoSpace);
+  }
+  const heldBy = laggingConsumers(log, positions, keep);
+  return { floor, head: log.head, ...(heldBy.length > 0 && { heldBy }) };
+}
+
+/** The snapshots that a store would delete if its oldest retained batch were `floor`. */
+async function unneededSnapshots(
+  disk: Disk,
+  dir: string,
+  log: FileFollower,
+  floor: number,
+  isIntact: (offset: number) => Promise<boolean>,
+): Promise<readonly number[]> {
+  const shelf = new FileSnapshotStore(disk, dir, () => Promise.resolve());
+  const offsets = await shelf.list();
+  const needed = await neededSnapshots(offsets, [floor, Math.max(floor, log.compactedBefore)], isIntact);
+  const snapshots: SizedSnapshot[] = [];
+  for (const offset of offsets.toReversed()) snapshots.push({ offset, bytes: await shelf.sizeOf(offset) });
+  const bytesFrom = (offset: number) => log.segments.reduce((sum, segment) => sum + segment.bytesFrom(offset), 0);
+  return surplusSnapshots(snapshots, needed, { start: floor - 1, bytesFrom });
 }
 
 function ignoreNoSpace(error: unknown): undefined {

@@ -6,7 +6,7 @@ const DIGITS = 16;
 const FINAL_NAME = [
   /(?:log|snapshot|cut)-\d{16}\.avro|index-\d{16}(?:\.migrated)?|begin-[0-9a-f]{32}\.avro/.source,
   'clean|consumers|memoir-node|memoir-erased|memoir-agreement|backup-of|restored-from',
-  'claim|set-releases',
+  /claim|set-releases|floor-\d{16}-[0-9a-f]{8}/.source,
 ].join('|');
 const TEMPORARY_NAME = new RegExp(String.raw`^(?:(?:${FINAL_NAME})(?:\.[0-9a-f]{8})?|lock-[0-9a-f]{32})\.tmp$`);
 const REPLACED_NAME = new RegExp(String.raw`^(${FINAL_NAME})\.replaced$`);
@@ -64,6 +64,15 @@ export function resetSnapshotName(digest: string): string {
 /** The temporary name of a segment whose first entries were cut off, used until all older files are removed. */
 export function cutName(base: number): string {
   return `cut-${padded(base)}.avro`;
+}
+
+/** The name of the empty file that records the oldest retained batch. */
+export function floorName(offset: number, checksum: number): string {
+  return `floor-${padded(offset)}-${(checksum >>> 0).toString(16).padStart(8, '0')}`;
+}
+
+export function floorsIn(names: readonly string[]): readonly (readonly [offset: number, name: string])[] {
+  return numbered(names, /^floor-(\d{16})-[0-9a-f]{8}$/);
 }
 
 export function cutsIn(names: readonly string[]): readonly (readonly [offset: number, name: string])[] {

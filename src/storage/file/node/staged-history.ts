@@ -45,6 +45,7 @@ export async function stageIn(
       isReset = false;
       return writer.append(bodies, schema);
     },
+    endSegment: (offset) => writer.endSegment(offset),
     saveSnapshot: async (bytes) => writer.shelf.save((await verifiedSnapshot(bytes, codecs)).offset, asChunks(bytes)),
     async commit() {
       await writer.flush();

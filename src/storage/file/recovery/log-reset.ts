@@ -2,6 +2,7 @@ import { prepareShutdownMarker, type ShutdownMarker } from './shutdown-marker.js
 import { refusedError } from '../files/file-errors.js';
 import type { Disk } from '../host/disk.js';
 import {
+  floorsIn,
   resetSnapshotName,
   resetSnapshotsIn,
   SHUTDOWN_MARKER,
@@ -58,7 +59,7 @@ export async function finishReset(disk: Disk, dir: string, marker: ShutdownMarke
   const obsolete = resetSnapshots.filter((one) => one !== name);
   // Newest first, so that a follower notices at once that its segment is gone.
   if (isUnfinished)
-    for (const filesIn of [segmentsIn, snapshotsIn]) obsolete.push(...namesIn(filesIn(names)).reverse());
+    for (const filesIn of [segmentsIn, snapshotsIn, floorsIn]) obsolete.push(...namesIn(filesIn(names)).reverse());
   for (const one of obsolete) await disk.remove(`${dir}/${one}`);
   await disk.syncDir(dir);
   if (!isUnfinished) return;

@@ -60,6 +60,10 @@ async function findLossOfBackup({ disk }: Host, dir: string, { last }: Recovered
   return missing.length === 0 ? undefined : `is a backup that lacks ${missing.join(', ')}`;
 }
 
+export function snapshotAheadText(snapshot: number, head: number): string {
+  return `has a snapshot of offset ${snapshot}, but its log ends with entry ${head}: later entries were lost`;
+}
+
 /** Describes the data that a folder has lost. Undefined if everything that was written can be recovered. */
 function findLoss(
   log: RecoveredLog | undefined,
@@ -70,8 +74,7 @@ function findLoss(
   if (log === undefined) return incomplete;
   const { segments, last } = log;
   const newest = snapshots.at(-1) ?? 0;
-  if (newest > last.offset)
-    return `has a snapshot of offset ${newest}, but its log ends with entry ${last.offset}: later entries were lost`;
+  if (newest > last.offset) return snapshotAheadText(newest, last.offset);
   const floor = segments[0]?.base ?? last.offset + 1;
   return isCopy && newest > 0 && newest < floor - 1 ? incomplete : undefined;
 }

@@ -1,5 +1,4 @@
 import { SYNC_BYTES, writeBlock } from '../../../codecs/bytes/avro-container.js';
-import { equalBytes } from '../../../codecs/bytes/byte-arrays.js';
 import { ByteReader } from '../../../codecs/bytes/byte-reader.js';
 import { ByteWriter } from '../../../codecs/bytes/byte-writer.js';
 import { ValueError } from '../../../codecs/bytes/value-error.js';
@@ -62,6 +61,25 @@ export function recoverTornWrite(
   const from = block.length === 0 ? 0 : at;
   const after = from === 0 && bytes[0] === 0 ? last.offset + 1 : last.offset;
   return isOneAppend({ bytes, position: size, syncMarker }, from, after) ? { block, last } : undefined;
+}
+
+/**
+ * True if what follows the complete blocks of a segment can be an append that is running or was interrupted. Readers
+ * and `verify` report anything else as damage, also a last append that is faulty although all its sectors were written.
+ */
+export function isUnfinishedAppend(bytes: Uint8Array, segment: Segment, digest: Digest): boolean {
+  if (recoverTornWrite(bytes, segment, digest) === undefined) return false;
+  const tail = { bytes, position: segment.size, syncMarker: segment.header.syncMarker };
+  const end = endOfBlock(tail);
+  return end === undefined || hasUnwrittenSector(tail, 0, end);
+}
+
+/** Where a faulty block ends, by its size or by its sync marker. Undefined if its end was not written. */
+function endOfBlock(tail: Tail): number | undefined {
+  const { bytes } = tail;
+  const bySize = declaredEnd(bytes) + SYNC_BYTES;
+  const fits = bySize > SYNC_BYTES && (bySize === bytes.length || isFreeSpace(bytes, bySize));
+  return fits ? bySize : findBlockEnd(tail, 0, bytes.length);
 }
 
 /**
@@ -129,7 +147,8 @@ function isOneAppend(tail: Tail, from: number, after: number): boolean {
     if (frame === undefined) return true;
     if (frame.end > limit) return false;
     const hasGap = frame.at !== at;
-    if (hasGap && (!hasUnwrittenSector(tail, at, frame.at) || hasBlockEnd(tail, at, frame.at))) return false;
+    if (hasGap && (!hasUnwrittenSector(tail, at, frame.at) || findBlockEnd(tail, at, frame.at) !== undefined))
+      return false;
     at = frame.end;
   }
 }
@@ -145,21 +164,26 @@ function hasUnwrittenSector({ bytes, position }: Tail, from: number, to: number)
   return false;
 }
 
-/** Whether a range has a sync marker, other than that of free space, which is at the end of a sector. */
-function hasBlockEnd({ bytes, position, syncMarker }: Tail, from: number, to: number): boolean {
-  for (let end = from + SYNC_BYTES; end <= to; end++)
-    if ((position + end) % SECTOR_BYTES !== 0 && equalBytes(bytes.subarray(end - SYNC_BYTES, end), syncMarker))
-      return true;
-  return false;
+/** The position after the first sync marker in a range, other than that of free space, which ends a sector. */
+function findBlockEnd({ bytes, position, syncMarker }: Tail, from: number, to: number): number | undefined {
+  const range = Buffer.from(bytes.buffer, bytes.byteOffset, to);
+  for (let at = range.indexOf(syncMarker, from); at >= 0; at = range.indexOf(syncMarker, at + 1))
+    if ((position + at + SYNC_BYTES) % SECTOR_BYTES !== 0) return at + SYNC_BYTES;
+  return undefined;
 }
 
 /** An upper bound for the position at which the interrupted append's entries end. */
 function endOfEntries(tail: Tail): number {
   if (hasUnwrittenSector(tail, 0, COUNT_AND_SIZE_BYTES)) return OVERWRITE_BYTES_MAX;
-  const reader = new ByteReader(tail.bytes);
+  return Math.min(OVERWRITE_BYTES_MAX, declaredEnd(tail.bytes));
+}
+
+/** Where the entries of a block end according to its size; 0 if that cannot be read. */
+function declaredEnd(bytes: Uint8Array): number {
+  const reader = new ByteReader(bytes);
   try {
     reader.long();
-    return Math.min(OVERWRITE_BYTES_MAX, reader.long() + reader.at);
+    return reader.long() + reader.at;
   } catch {
     return 0;
   }

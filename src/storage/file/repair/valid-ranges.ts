@@ -9,9 +9,9 @@ import { parseDigest } from '../segments/segment-header.js';
 import type { Segment } from '../segments/segment.js';
 
 // A valid range is a sequence of segments, each of which continues the previous one by its header and hash chain. A
-// fault ends a range, and another may begin after it, also in the same segment. A log can continue from such a later
-// range if a snapshot holds the state before it or within it, or from a snapshot alone. Of all ranges, the one that
-// reaches the newest entry is kept.
+// damaged entry ends a range, and another may begin after it, also in the same segment. A log can continue from such a
+// later range if a snapshot holds the state before it or within it, or from a snapshot alone. Of all ranges, the one
+// that reaches the newest entry is kept.
 
 /** A part of a log that it can continue from. */
 export interface ValidRange {
@@ -29,20 +29,27 @@ export interface Inspection {
   readonly ranges: readonly [ValidRange, ...ValidRange[]];
   /** The offsets of the valid snapshots. */
   readonly snapshots: readonly number[];
+  /** True if the newest segment ends with an append that is running or was interrupted. */
+  readonly isUnfinished: boolean;
 }
 
-/** Verifies all files of a log, and continues after faults. */
+/** Verifies all files of a log, and continues after faults. @param head the last entry, if the log was closed */
 export async function inspectFiles(
   host: Host,
   dir: string,
   { start, segments, snapshots }: LogFiles,
   codecs: readonly ByteCodec[],
+  head?: number,
 ): Promise<Inspection> {
   let reports: FileReport[] = [];
   let growing: [GrowingRange, ...GrowingRange[]] = [{ parts: [], last: start }];
   let isBroken = false;
-  for (const [base, name] of segments) {
-    const found = await inspectSegment(host, dir, base, name);
+  let isUnfinished = false;
+  const offsets = snapshots.map(([offset]) => offset);
+  for (const [i, [base, name]] of segments.entries()) {
+    const next = segments[i + 1]?.[0];
+    const context = { end: next === undefined ? head : next - 1, snapshots: offsets };
+    const found = await inspectSegment(host, dir, base, name, context);
     if (found === undefined) {
       // A running writer removes the oldest files first, so those before are gone as well.
       reports = [];
@@ -56,7 +63,8 @@ export async function inspectFiles(
     reports.push({ ...found.report, ...(fault !== undefined && { fault }) });
     if (discontinuity !== undefined || found.part === undefined) growing.push({ parts: [], last: undefined });
     if (found.part !== undefined) extend(growing.at(-1)!, found.part, found.last!);
-    if (found.rest !== undefined) growing.push({ parts: [found.rest], last: found.rest.segment.last });
+    for (const rest of found.rests ?? []) addRest(growing, rest);
+    isUnfinished = found.isUnfinished === true && discontinuity === undefined;
     isBroken = fault !== undefined;
   }
   for (const [offset, name] of snapshots) {
@@ -67,15 +75,8 @@ export async function inspectFiles(
     kind === 'snapshot' && fault === undefined ? offset : [],
   );
   const [first, ...others] = growing;
-  const nonEmpty = others
-    .map(({ parts, last }) => ({ parts: parts.filter((part) => isUseful(part, valid)), last }))
-    .filter(({ parts }) => parts.length > 0);
-  return { reports, ranges: [rangeOf(first), ...nonEmpty.map(rangeOf)], snapshots: valid };
-}
-
-/** The rest of a damaged segment is needed only if it continues a snapshot. */
-function isUseful({ segment: { base, last }, rewritten }: IntactSegment, snapshots: readonly number[]): boolean {
-  return rewritten === undefined || snapshots.some((offset) => offset >= base - 1 && offset < last.offset);
+  const nonEmpty = others.filter(({ parts }) => parts.length > 0);
+  return { reports, ranges: [rangeOf(first), ...nonEmpty.map(rangeOf)], snapshots: valid, isUnfinished };
 }
 
 /** Among the ranges from which a store can be opened, picks the one with the newest entry. Ties go to the longest. */
@@ -104,6 +105,15 @@ interface GrowingRange {
 function extend(range: GrowingRange, part: IntactSegment, last: EntryRef): void {
   range.parts.push(part);
   range.last = last;
+}
+
+/** Damage between two entries, as in a sync marker, does not end a range. */
+function addRest(ranges: GrowingRange[], rest: IntactSegment): void {
+  if (faultBetween(ranges.at(-1)!, rest.segment) !== undefined) ranges.push({ parts: [], last: undefined });
+  const range = ranges.at(-1)!;
+  // If no entry precedes the damage, the rest replaces the file.
+  if (range.parts.at(-1)?.segment.name === rest.segment.name) range.parts.pop();
+  extend(range, rest, rest.segment.last);
 }
 
 function rangeOf({ parts, last = { offset: 0, digest: NO_DIGEST } }: GrowingRange): ValidRange {

@@ -38,6 +38,8 @@ export interface LogReport {
    * though `open` repairs it.
    */
   readonly isWhole: boolean;
+  /** True if the only fault is an append that is running, or that a crash has interrupted. Nothing is lost then. */
+  readonly hasInterruptedAppend?: true;
   /** Entries that were lost: the log ends before them, but a valid snapshot holds the state after the last of them. */
   readonly lost?: { readonly from: number; readonly to: number };
   /** In words: what a backup has lost since its last update, or what a store needs to open the log. */
@@ -98,7 +100,8 @@ export async function withConsumers({ disk }: Host, report: LogReport): Promise<
     (error: unknown) => checkAccess(path, error),
   );
   if (isIntact === true) return report;
-  return { ...report, isWhole: false, faults: [...faults, { file: CONSUMERS, message: UNREADABLE }] };
+  const { hasInterruptedAppend: _, ...rest } = report;
+  return { ...rest, isWhole: false, faults: [...faults, { file: CONSUMERS, message: UNREADABLE }] };
 }
 
 /**
@@ -120,7 +123,13 @@ export async function inspectLog(
     throw unreadableError(dir, cause);
   });
   const files = logFilesOf(names, typeof marker === 'object' ? marker : undefined);
-  const inspection = await inspectFiles(host, dir, files, codecs);
+  const inspection = await inspectFiles(
+    host,
+    dir,
+    files,
+    codecs,
+    typeof marker === 'object' ? marker.offset : undefined,
+  );
   const { reports, ranges } = inspection;
   const [{ last }] = ranges;
   const isClean = typeof marker === 'object' && marker.offset === last.offset && equalBytes(marker.digest, last.digest);
@@ -128,7 +137,7 @@ export async function inspectLog(
   const newestEntry = ranges.at(-1)!.last.offset;
   const lost = newestSnapshot > newestEntry ? { from: newestEntry + 1, to: newestSnapshot } : undefined;
   const canOpen = !needsState || hasState(ranges[0], inspection.snapshots);
-  const hasFault = reports.some((file) => file.fault !== undefined);
+  const faulty = reports.filter((file) => file.fault !== undefined);
   const missing = [
     ...(await missingFiles(host.disk, dir, record?.manifest)),
     ...missingStart(files, ranges[0]),
@@ -137,7 +146,9 @@ export async function inspectLog(
   const isComplete = lost === undefined && missing.length === 0;
   // A writer removes the marker before it appends.
   const endsAsMarked = marker === undefined || isClean || hasMoved(marker, await readMarker());
-  const isWhole = !hasFault && canOpen && isComplete && endsAsMarked;
+  const isOpenable = canOpen && isComplete && endsAsMarked;
+  const isWhole = faulty.length === 0 && isOpenable;
+  const isInterrupted = faulty.length === 1 && inspection.isUnfinished && isOpenable && !isClean;
   const range = isWhole ? ranges[0] : newestRange(inspection, host.token());
   const newest = range.segments.at(-1)?.segment.header.lineage ?? files.start?.lineage ?? '';
   const report: LogReport = {
@@ -147,6 +158,7 @@ export async function inspectLog(
     head: range.last.offset,
     isClean,
     isWhole,
+    ...(isInterrupted && { hasInterruptedAppend: true }),
     ...(lost !== undefined && { lost }),
     ...(missing.length > 0 && { missing }),
     ...skippedField([...skippedBefore(firstOffset(files)), ...reports.flatMap(skippedRows)]),

@@ -20,11 +20,11 @@ export class FileSnapshotStore implements SnapshotStore {
   readonly #disk: Disk;
   readonly #dir: string;
   /** Syncs the log before a snapshot is saved: a snapshot must not be newer than the log on disk. */
-  readonly #syncLog: () => Promise<void>;
+  readonly #syncLog: (offset: number) => Promise<void>;
   /** Snapshots that are no longer needed, whose files may still exist. */
   readonly #pruned = new Set<string>();
 
-  constructor(disk: Disk, dir: string, syncLog: () => Promise<void>) {
+  constructor(disk: Disk, dir: string, syncLog: (offset: number) => Promise<void>) {
     this.#disk = disk;
     this.#dir = dir;
     this.#syncLog = syncLog;
@@ -35,7 +35,7 @@ export class FileSnapshotStore implements SnapshotStore {
   }
 
   async save(offset: number, chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    await this.#syncLog();
+    await this.#syncLog(offset);
     const name = snapshotName(offset);
     this.#pruned.delete(name);
     try {

@@ -7,6 +7,7 @@ import type { Block } from '../../blocks/block.js';
 import { partNames } from '../../blocks/large-values.js';
 import type { WrittenSchema } from '../../../log/byte-log.js';
 import { HISTORY_NOTE } from '../../../log/format/schema-notes.js';
+import { oldestRetained } from '../../../log/position.js';
 import type { TransactionStore } from './transaction-store.js';
 
 /** A summary of a log, computed from only a few of its blocks. */
@@ -47,7 +48,7 @@ export async function summarizeBlocks(store: TransactionStore, log: BlockReader)
       ...(notes[HISTORY_NOTE] !== undefined && { history: notes[HISTORY_NOTE] }),
     }));
   const snapshots = (await log.shelf.list()).toReversed();
-  return { lineage, floor, head, blocks: newest.index + 1 - oldest.index, snapshots, schemas };
+  return { lineage, floor: oldestRetained(log), head, blocks: newest.index + 1 - oldest.index, snapshots, schemas };
 }
 
 /**

@@ -166,7 +166,7 @@ export class ClaimedFolder {
       await writeClaimFile(host.disk, staged, this.#file);
       await take(kind === 'handover' ? head.state : await stateAfter({ ...settings, dir: staged }, head));
     };
-    const generation = new StoredGeneration(store, head.state, { isMinimal: true });
+    const generation = new StoredGeneration(store, head.state, { isMinimal: true, keepsDeletions: true });
     if (head.claim === undefined) await checkMissedReleases(generation, generation.releases, refuseMissedReleases);
     await writeGeneration(host, head.state, generation, { dir, kind, codecs: settings.log.codecs, beforePublishing });
   }

@@ -253,7 +253,9 @@ describe('verify and repair', () => {
     disk.replaceFile('log/snapshot-0000000000000006.avro', snapshotBytes(6));
     const bytes = disk.bytesOf(SEGMENTS[1]);
     const ends = frameEnds(bytes);
-    disk.replaceFile(SEGMENTS[1], flipped(flipped(bytes, 8 * (ends[0]! + 30)), 8 * (ends.at(-1)! - 10)));
+    // All entries after the first one of the segment are damaged.
+    const damaged = ends.slice(1).reduce((before, end) => flipped(before, 8 * (end - 10)), bytes);
+    disk.replaceFile(SEGMENTS[1], damaged);
     const { after, dropped } = await host.plan(disk).repair();
     expect(after).toMatchObject({ floor: 7, head: 6, isWhole: true, isClean: true });
     expect(dropped).toEqual(SEGMENTS.map((path) => path.slice(4)));

@@ -149,9 +149,15 @@ describe('a follower', () => {
     expect(await polled(reader)).toBe('Damaged');
   });
 
-  it('reports a damaged last entry once the log is closed', async () => {
-    const { disk, writer, reader, path } = await followed(4);
+  it('reports a damaged last entry whose append is complete', async () => {
+    const { disk, reader, path } = await followed(4);
     flip(disk, path, disk.bytesOf(path).length - 30);
+    expect(await polled(reader)).toBe('Damaged');
+  });
+
+  it('reports an incomplete last entry once the log is closed', async () => {
+    const { disk, writer, reader, path } = await followed(4);
+    disk.replaceFile(path, disk.bytesOf(path).slice(0, -25));
     expect(await polled(reader)).toBe(3);
     await writer.close();
     expect(await polled(reader)).toBe('Damaged');

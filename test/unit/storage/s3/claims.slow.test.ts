@@ -27,6 +27,16 @@ async function closed() {
 }
 
 describe('a new program', () => {
+  it('does not bring back the history that its predecessor has deleted', async () => {
+    const old = await running();
+    await old.add(3);
+    old.store.compact(old.store.head);
+    await old.store.close();
+    await using next = await new Program(old.bucket).open();
+    expect([(await readBackup(old.bucket))?.state.chain.floor, next.store.retainedFrom > 1]).toEqual([1, true]);
+    expect(next.store.retainedFrom).toBe(old.store.retainedFrom);
+  });
+
   it('waits without a write while the claim is renewed, even before the first batch', async () => {
     const old = await new Program(new MemoryBucket()).open();
     expect(await readBackup(old.bucket)).toBeUndefined();

@@ -70,3 +70,23 @@ describe('when the store is closed', () => {
     }
   });
 });
+
+it.each([
+  [4, 1024],
+  [200, 4096],
+])('waits longer for batches that a folder packs %i times, but not without limit', (ratio, appends) => {
+  const schedule = new SnapshotSchedule(undefined);
+  schedule.packingRatio = () => ratio;
+  expect(appendsUntilDue(schedule, 2 ** 14)).toBe(appends);
+});
+
+it.each([
+  [32, 128],
+  [100, 256],
+  [400, 400],
+])('waits for the packed size of a snapshot of %i MiB, or for a full segment', (mebibytes, appends) => {
+  const schedule = new SnapshotSchedule(undefined);
+  schedule.packingRatio = () => 4;
+  schedule.startAfter(0, mebibytes * 2 ** 20);
+  expect(appendsUntilDue(schedule, 2 ** 20)).toBe(appends);
+});

@@ -138,7 +138,7 @@ describe('rewriting a log', () => {
     const rewrite = await log.rewrite!({ ...replacing([]), snapshot: () => Promise.resolve(undefined) });
     const { removed } = await rewrite.commit(bodyOf(61, 'erased'), schema);
     expect(removed).toEqual(expect.arrayContaining([`aside-${'0'.repeat(32)}`, 'log-0000000000000001.avro']));
-    expect(filesIn(dir).filter((name) => !/^(?:log-|lock-|clean$)/.test(name))).toEqual([]);
+    expect(filesIn(dir).filter((name) => !/^(?:log-|lock-|floor-|clean$)/.test(name))).toEqual([]);
     await log.close();
   });
 

@@ -1,16 +1,24 @@
-import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { json, openStore, projection, readLog, table } from 'memoir';
 import { avro } from 'memoir/avro';
-import { fileLog } from 'memoir/log/file';
+import { fileLog, writeSnapshot } from 'memoir/log/file';
 import * as t from 'io-ts';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import type { NodeLog } from '../../../../../src/log/stored/node-log.js';
 import { heap } from '../../../../../src/platform/runtime/heap.js';
 import { testFolder } from '../../../../support/folders/temporary-folders.js';
-import { documentOptions, editedInMemory, editUpTo, randomText } from '../../../../support/logs/edited-documents.js';
+import {
+  documentOptions,
+  editAt,
+  editedInMemory,
+  editUpTo,
+  randomText,
+} from '../../../../support/logs/edited-documents.js';
+import { SimulatedDisk } from '../../../../support/logs/simulated-disk.js';
+import { SimulatedHost } from '../../../../support/logs/simulated-host.js';
 
 const LAST = 90;
 
@@ -171,12 +179,13 @@ describe.each([avro, json])('a folder with rows as $name', (codec) => {
     });
   });
 
-  it('keeps the batches after a snapshot if a repair finds damage before it in the same segment', async () => {
-    const store = await open();
+  it('keeps the batches after a snapshot in the middle of a segment, as 0.14 wrote it', async () => {
+    const [store, other] = [await open(), testFolder()];
     await editUpTo(store, 12);
-    await store.saveSnapshot();
+    await writeSnapshot(join(other, 'snapshot'), store.snapshot());
     await editUpTo(store, 30);
     await store.close();
+    renameSync(join(other, 'snapshot'), join(dir, 'snapshot-0000000000000012.avro'));
     const [path, ...others] = segmentsIn();
     const bytes = readFileSync(path!);
     bytes[bytes.indexOf('<8>')]! ^= 1;
@@ -185,6 +194,28 @@ describe.each([avro, json])('a folder with rows as $name', (codec) => {
     expect([others, before.head, after.isWhole, after.floor, after.head]).toEqual([[], 30, true, 9, 30]);
     await expectBatches(30, dir, 9);
     expect([...(await open()).now().documents.scan()]).toEqual([...editedInMemory(30).now().documents.scan()]);
+  });
+
+  it('begins a segment after each snapshot, under load, after a restart, in a backup and in an erasure', async () => {
+    const [store, backup] = [await open(), join(testFolder(), 'backup')];
+    const snapshots: number[] = [];
+    for (const last of [30, 60]) {
+      const editing = editUpTo(store, last);
+      await store.waitFor(last - 20);
+      snapshots.push(await store.saveSnapshot());
+      await editing;
+    }
+    snapshots.push(await store.saveSnapshot());
+    await store.close();
+    const next = await open();
+    await editUpTo(next, 70);
+    snapshots.push(await next.saveSnapshot());
+    await next.erase({ table: 'documents', key: 1 }, { fields: { text: 'erased' } });
+    await log().updateBackup(backup);
+    for (const folder of [dir, backup]) {
+      const bases = segmentsIn(folder).map((path) => Number(/log-(\d+)\.avro/.exec(path)![1]));
+      expect(bases).toEqual(expect.arrayContaining(snapshots.map((offset) => offset + 1)));
+    }
   });
 
   it('has a backup that is small, too', async () => {
@@ -220,4 +251,38 @@ describe.each([avro, json])('a folder with rows as $name', (codec) => {
     expect(indexed.bytesFrom(1)).toBeLessThan(600 * 1000);
     expect(indexed.originalBytesFrom!(1) / (600 * 40_000)).toBeCloseTo(1, 0);
   });
+});
+
+it('saves snapshots by the packed size of the log, and keeps no more old ones than the log takes space', async () => {
+  const log = new SimulatedHost().plan(new SimulatedDisk());
+  await using store = await openStore({ ...documentOptions, log, keep: { batches: 2 }, retain: 'all' });
+  await store.transact((tx) => tx.notes.insert({ id: 1, text: 'x'.repeat(200_000) }));
+  await store.transact(editAt(1, 20_000));
+  const filesOf = async (wanted: string) => (await log.inspect()).files.filter(({ kind }) => kind === wanted);
+  const sizeOf = (files: readonly { bytes: number }[]) => files.reduce((sum, { bytes }) => sum + bytes, 0);
+  // These batches have 5 MB before they are packed, and the next 60 have 2.4 MB.
+  await editUpTo(store, 120);
+  expect(await filesOf('snapshot')).toEqual([]);
+  for (let last = 180; last <= 540; last += 60) {
+    await editUpTo(store, last);
+    await store.saveSnapshot();
+  }
+  const older = (await filesOf('snapshot')).slice(0, -2);
+  expect(sizeOf(older)).toSatisfy((bytes: number) => bytes > 0);
+  expect(sizeOf(older)).toBeLessThanOrEqual(sizeOf(await filesOf('segment')));
+});
+
+it('gives the versions in the history of a row one copy of a large value that has not changed', async () => {
+  const tables = {
+    lists: table(t.strict({ id: t.number, views: t.number, items: t.array(t.string) }), { primaryKey: 'id' }),
+  };
+  const open = () => openStore({ tables, log: fileLog({ dir, fsync: 'never' }), keep: { batches: 0 }, retain: 'all' });
+  await using store = await open();
+  for (let views = 0; views < 6; views++)
+    await store.transact((tx) => tx.lists.put({ id: 1, views, items: [String(views < 3).repeat(500)] }));
+  const versions = (await store.history('lists', 1)).map(({ after }) => after!);
+  expect(versions.map(({ views, items }) => [views, items[0]!.length])).toEqual(
+    [0, 1, 2, 3, 4, 5].map((views) => [views, views < 3 ? 2000 : 2500]),
+  );
+  expect(new Set(versions.map(({ items }) => items)).size).toBe(2);
 });
