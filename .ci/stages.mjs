@@ -289,6 +289,7 @@ export const SUBJECTS = {
         'test/package/cluster/deploys.',
         'test/package/cluster/lost-machine.',
         'test/package/cluster/missing-volume.',
+        'test/package/cluster/restarts.',
         'test/package/cluster/starter.',
         'test/package/cluster/unattended.',
       ),

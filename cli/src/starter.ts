@@ -12,6 +12,7 @@ const CLUSTER = 'cluster';
 /** The files of the single server that a cluster uses too. */
 const SHARED_FILES = new Set([
   'Dockerfile.dockerignore',
+  'code-version.ts',
   'config.ts',
   'login.ts',
   'package.json',

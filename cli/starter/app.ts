@@ -30,7 +30,7 @@ export function onError(error: unknown): void {
 export type App = Awaited<ReturnType<typeof openApp>>;
 
 export async function openApp(
-  { dir, mode, environment, secret, tokens }: Config,
+  { dir, mode, environment, secret, tokens, codeVersion }: Config,
   log: LogPlan = fileLog({ dir }),
   standby: StandbyOptions | false = false,
 ) {
@@ -39,6 +39,7 @@ export async function openApp(
     log,
     mode,
     environment, // if you add effects, such as emails, a staging copy of this log does not send them
+    codeVersion,
     // The sender of a webhook retries for days, so `store.run` remembers ids for longer than the API does.
     retention: { idMs: 7 * 24 * 3_600_000 },
     outcomeBytesMax: outcomeOptions.limits.outcomeBytesPerStore,

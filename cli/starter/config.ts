@@ -10,6 +10,8 @@ export interface Config {
   readonly secret: string;
   /** Bearer tokens, by user id. */
   readonly tokens: Readonly<Record<string, string>>;
+  /** Names the deployed code and its settings: see code-version.ts. */
+  readonly codeVersion?: string | undefined;
 }
 
 const DEVELOPMENT_DIR = join(import.meta.dirname, 'data');

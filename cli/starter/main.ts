@@ -4,12 +4,13 @@ import { runServer } from 'memoir/server/node';
 
 import { onError, openApp } from './app.ts';
 import { logWithBackup } from './backup.ts';
+import { withCodeVersion } from './code-version.ts';
 import { deployedConfig, developmentConfig } from './config.ts';
 import { createRoutes } from './routes.ts';
 import { startSubscriptions } from './subscriptions.ts';
 
 process.umask(0o077); // only this user can read the data
-const config = process.argv.includes('--dev') ? developmentConfig() : deployedConfig();
+const config = withCodeVersion(process.argv.includes('--dev') ? developmentConfig() : deployedConfig());
 
 // Connect to other services here, where a hang does not disturb the release that is serving.
 

@@ -1,4 +1,5 @@
 export { nodeHandler, type NodeHandler } from '../web/server/node/node-handler.js';
+export { deployedCodeVersion, type DeployedCodeOptions } from '../tools/lifecycle/deployed-code-version.js';
 export { runServer } from '../tools/lifecycle/run-server.js';
 export type {
   RunServerOptions,

@@ -45,6 +45,7 @@ export async function openApp<K extends Consensus>(config: Config, consensus: Co
     log: fileLog({ dir: join(config.dir, 'state') }),
     mode: config.mode,
     environment: config.environment,
+    codeVersion: config.codeVersion,
     onError,
   });
   const node = await opening;

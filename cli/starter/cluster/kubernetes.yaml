@@ -15,6 +15,8 @@ spec:
       labels: { app: tasks }
     spec:
       terminationGracePeriodSeconds: 60
+      # The variables of other services would give each pod its own code version: see code-version.ts.
+      enableServiceLinks: false
       securityContext: { runAsNonRoot: true, fsGroup: 1000, fsGroupChangePolicy: OnRootMismatch }
       affinity:
         podAntiAffinity: # one node per machine; remove this to try it on a single machine

@@ -8,6 +8,7 @@ import { nodeHandler } from 'memoir/server/node';
 
 import './ignore-closed-output.ts';
 import '../stop-early.mjs';
+import { withCodeVersion } from '../code-version.ts';
 import { adminHandler } from './admin.ts';
 import { openApp } from './app.ts';
 import { backUpNode } from './backup.ts';
@@ -16,7 +17,7 @@ import { raftOf, watchCertificates } from './raft.ts';
 import { startSubscriptions } from './subscriptions.ts';
 
 process.umask(0o077); // only this user can read the data
-const config = nodeConfig(process.argv.includes('--dev'));
+const config = withCodeVersion(nodeConfig(process.argv.includes('--dev')));
 const { node, handler } = await openApp(config, raftOf(config));
 const stopRequested = new Promise((resolve) => process.on('SIGINT', resolve).on('SIGTERM', resolve));
 const control = await openControlSocket(node, { dir: join(config.dir, 'state') }); // for `memoir cluster`

@@ -48,6 +48,7 @@ const TABLES: Readonly<Record<string, readonly Declared[]>> = {
   'Serving many stores or a node': [['web/server/tenants/stores-options.ts', 'ServeStoresOptions']],
   'Limits of a server': [['web/server/limits.ts', 'ServerLimits']],
   runServer: [['tools/lifecycle/server-types.ts', 'RunServerOptions']],
+  deployedCodeVersion: [['tools/lifecycle/deployed-code-version.ts', 'DeployedCodeOptions']],
   connect: [['web/client/client-types.ts', 'ConnectOptions']],
   openNode: [
     ['fsm/node/node-types.ts', 'NodeOptions'],

@@ -224,6 +224,28 @@ export const doubledPoints = (version: number) =>
     replace('schema.ts', "name: 'points',", `name: 'points', version: ${version},`),
   );
 
+/** More batches than a log has that is always verified. */
+export const EVENT_COUNT = 10_001;
+
+/** A long log, and `points` with a rate from a file, a variable and the time zone. `/folds` counts the fold's calls. */
+export const countedFolds = all(
+  projections('points'),
+  replace('schema.ts', '?? 0) + 1 })', '?? 0) + rate }); globalThis.folds++'),
+  before(
+    'schema.ts',
+    'const Task = ',
+    `globalThis.folds = 0;
+    const rateOfFile = Number(process.getBuiltinModule('fs').readFileSync('rate.json', 'utf8'));
+    const rate = rateOfFile + Number(process.env.BONUS ?? 0) + new Date(0).getHours();`,
+  ),
+  runBefore(
+    'listening',
+    `const complete = () => store.transact((tx) => tx.emit('TaskCompleted', { task: 'old' }));
+    if (store.head < ${EVENT_COUNT}) await Promise.all(Array.from({ length: ${EVENT_COUNT} }, complete));`,
+  ),
+  route('/folds', 'response.end(JSON.stringify({ folds, sum: store.read((db) => db.points.get(1).sum) }))'),
+);
+
 export const onlineRebuild = define("export const rebuild = 'online';");
 
 /** It passes the plan, as an upgrade does that fails on a row which is written later. */
