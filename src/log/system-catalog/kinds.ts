@@ -9,7 +9,7 @@
 //   environment.ts              the environment that a log belongs to
 //   erased-lineages.ts          where erasures in a cluster ended lineages, up to memoir 0.13
 //   erasures.ts                 the newest erasure
-//   fingerprints.ts             the last batch in the snapshot of a background projection
+//   fingerprints.ts             the last batch, and the code, of the snapshot of a background projection
 //   incomplete-ranges.ts        the states from which erasures have removed rows of a projection
 //   index-base.ts               what a cluster adds to an offset to get its index
 //   limits.ts                   the limits of a state machine

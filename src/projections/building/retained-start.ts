@@ -1,5 +1,6 @@
 import { copyRows } from '../../engine/tables/copy-rows.js';
-import type { Engine } from '../../engine/tables/engine.js';
+import { definitionsOf } from '../../engine/tables/engine-definitions.js';
+import { Engine } from '../../engine/tables/engine.js';
 import type { PinnedState } from '../../engine/views/view.js';
 import { erasureOffset } from '../../log/system-catalog/erasures.js';
 import { runSteps } from '../../platform/async/steps.js';
@@ -17,13 +18,15 @@ import type { StandaloneProjection } from './standalone-projection.js';
  */
 export class RetainedStart {
   readonly #parts: ProjectionParts;
+  readonly #isInBackground: boolean;
   /** The offset up to which the present attempt has got. Its snapshot is not later than that. */
   #reached = 0;
   /** Set once an attempt has failed. The next one needs a snapshot after that offset. */
   #failure: { readonly offset: number; readonly error: unknown } | undefined;
 
-  constructor(parts: ProjectionParts) {
+  constructor(parts: ProjectionParts, { isInBackground = false } = {}) {
     this.#parts = parts;
+    this.#isInBackground = isInBackground;
   }
 
   get avoidsFirstBatches(): boolean {
@@ -31,16 +34,28 @@ export class RetainedStart {
   }
 
   /** Returns the offset after which the batches are to be folded; undefined if the projection does not allow that. */
-  async load({ definition, engine, group }: StandaloneProjection): Promise<number | undefined> {
+  async load({ definition, engine, group, sources }: StandaloneProjection): Promise<number | undefined> {
     if (!definition.mayStartAtSnapshot) return undefined;
+    if (!this.#isInBackground) return this.#loadTables(engine, group);
+    // A background projection starts without rows, even if the store has tables of the same names.
+    const definitions = [...definitionsOf(engine)].filter(([name]) => sources.has(name));
+    const copies = new Engine(new Map(definitions), this.#parts.settings.filterRows);
+    const start = await this.#loadTables(copies, []);
+    copyRows(copies.tables, copies.version, engine);
+    return start;
+  }
+
+  async #loadTables(engine: Engine, group: StandaloneProjection['group']): Promise<number> {
     const parts = this.#parts;
     const { retained, metadata } = parts;
     const pacer = new TimeSlice(platform);
     const input = { source: parts, log: checkedLogOf(retained, pacer), pacer };
     const all = await runSteps(snapshotsUpTo(input, retained.head));
     const snapshots = all.filter((offset) => offset > (this.#failure?.offset ?? -1));
-    // The states before an erasure lack the rows that it has changed.
-    const start = Math.max(snapshots[0] ?? retained.retainedFrom - 1, erasureOffset(metadata.sequences) ?? 0);
+    // The states before an erasure lack the rows of projections that it has changed.
+    const loadsDerivedRows = [...engine.tables.keys()].some((name) => parts.settings.derivedTables.has(name));
+    const erasure = this.#isInBackground && !loadsDerivedRows ? undefined : erasureOffset(metadata.sequences);
+    const start = Math.max(snapshots[0] ?? retained.retainedFrom - 1, erasure ?? 0);
     const snapshot = snapshots.findLast((offset) => offset <= start);
     if (snapshot === undefined) {
       this.#reached = Infinity;

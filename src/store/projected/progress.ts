@@ -17,6 +17,8 @@ export class Progress implements SourceProgress {
   hasDeferred = false;
   /** True if `replay` has changed the folds, so that earlier batches were processed with different folds. */
   hasMixedFolds = false;
+  /** Whether the projection's own code, run on the same input, is known to give its rows. */
+  hasReproducibleRows = (): boolean => false;
   #failure: MemoirError | undefined;
   readonly #source: FullParts;
   readonly #parts: FullParts;
@@ -52,6 +54,12 @@ export class Progress implements SourceProgress {
   /** True if the rows may rightly differ from a new fold. */
   get mayDiffer(): boolean {
     return this.parked.length > 0 || this.hasMixedFolds || this.hasDeferred || this.restart.isPending;
+  }
+
+  /** True if its snapshot may record the `codeVersion`. The rows of a projection that it follows count, too. */
+  get isReproducible(): boolean {
+    const upstream = this.#upstream;
+    return this.hasReproducibleRows() && (!(upstream instanceof Progress) || upstream.isReproducible);
   }
 
   get lag(): number {

@@ -102,7 +102,7 @@ describe.each([
     const steps = { 2: (old: { user: string; sum: number }) => ({ ...old, sum: old.sum * 10 }) };
     const migrated = { ...events, Paid: event(events.Paid, { migrate: steps }) };
     const next = createStore({ tables: { users }, events: migrated, ...(await save(store)), lineage: store.lineage });
-    await expect(next.project(totals)).rejects.toThrow('pass a `snapshot`');
+    await expect(next.project(totals)).rejects.toThrow('Pass a `snapshot`');
     await expect(next.project(totals, saved)).rejects.toThrow('`migrate` of `project`');
     await expect(next.project(totals, { migrate: { users: steps } })).rejects.toMatchObject({ path: 'migrate.users' });
     const migrate = { totals: steps };

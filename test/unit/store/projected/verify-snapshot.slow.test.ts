@@ -1,8 +1,9 @@
 import { projection, readSnapshot, type ProjectedStore, type Tables } from 'memoir';
 import { pipeline, put, scanBy } from 'memoir/folds';
 import { map, reduce, scan } from 'rxjs';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 
+import { heap } from '../../../../src/platform/runtime/heap.js';
 import {
   counted,
   events,
@@ -73,13 +74,22 @@ describe.each(['development', 'production'] as const)('in %s, a background pipel
     await expect(report.waitFor(pay('ada', 7))).rejects.toMatchObject(STOPPED);
   });
 
-  it('stops after an erasure has made it subscribe again', async () => {
+  it('stops at the first batch after its resume, although it has a migrate step', async () => {
+    const { store, pay } = paymentStore({ mode });
+    pay('ada', 5);
+    const saved = await saveAndClose(await store.project(totals));
+    using report = await store.project(totals, { ...saved, migrate: { totals: [] } });
+    await expect(report.waitFor(pay('ada', 7))).rejects.toMatchObject(STOPPED);
+  });
+
+  it('stops at the second batch after an erasure has made it subscribe again', async () => {
     const { store, pay } = paymentStore({ mode });
     store.transact((tx) => tx.users.put({ id: 'u1', city: 'York' }));
     pay('ada', 5);
     using report = await store.project(totals);
     await store.erase({ table: 'users', key: 'u1' });
-    await expect(report.waitFor(pay('ada', 7) + 1)).rejects.toMatchObject(STOPPED);
+    pay('ada', 7);
+    await expect(report.waitFor(pay('ada', 1))).rejects.toMatchObject(STOPPED);
   });
 
   it('from rows is built again, so that its state is right', async () => {
@@ -103,7 +113,7 @@ describe.each(['development', 'production'] as const)('in %s, a background pipel
   });
 });
 
-describe('the scrub of a correct pipeline', () => {
+describe('the verification of a correct pipeline', () => {
   it('leaves one subscription, and holds no batches', async () => {
     const { store, pay, errors } = paymentStore();
     const { definition, subscriptions } = counted(seeded);
@@ -174,14 +184,17 @@ describe('a snapshot of a changed fold', () => {
     });
   });
 
-  it('is repaired in the background if the log is long', async () => {
-    const { store, options, errors, pay } = await saved(folds(1), 100_000);
+  it('is repaired before project resolves, however long the log is', async () => {
+    const { store, options, errors } = await saved(folds(1), 100_000);
     using report = await store.project(folds(2), options);
-    expect(errors).toEqual([]);
-    pay('ada', 1);
-    await expect.poll(() => errors, { timeout: 20_000 }).toMatchObject([REPAIRED]);
-    await report.waitFor(store.head);
-    expect(report.now().totals.get('ada')?.sum).toBe(12);
+    expect([report.now().totals.get('ada')?.sum, errors]).toMatchObject([10, [REPAIRED]]);
+  });
+
+  it('is rebuilt without a comparison if the heap has no room for a copy', async () => {
+    const { store, options, errors } = await saved(folds(1));
+    using _full = vi.spyOn(heap, 'hasRoomFor').mockImplementation((bytes) => bytes === 0);
+    using report = await store.project(folds(2), options);
+    expect([report.now().totals.get('ada')?.sum, errors]).toEqual([10, []]);
   });
 
   it('keeps its rows with keepRows, a migrate step, or without the first batches', async () => {
@@ -192,6 +205,92 @@ describe('a snapshot of a changed fold', () => {
     using truncated = await store.project(folds(2), options);
     expect([kept, migrated, truncated].map((one) => one.now().totals.get('ada')?.sum)).toEqual([5, 5, 5]);
     expect(errors).toEqual([]);
+  });
+});
+
+describe('a snapshot of an unchanged program', () => {
+  const latest = (check: (user: string) => void) =>
+    projection({
+      name: 'totals',
+      events,
+      tables,
+      on: {
+        Paid(tx, { data }) {
+          check(data.user);
+          tx.totals.put(data);
+        },
+      },
+    });
+  const accepting = latest(() => {});
+  const refusing = latest((user) => {
+    if (user === 'bob') throw new Error('bob is refused');
+  });
+  const firstSeen = projection({
+    name: 'totals',
+    from: 'rows',
+    sources: { users },
+    tables,
+    on: {
+      changes: {
+        users(tx, { after }, { offset }) {
+          if (after && !tx.totals.has(after.id)) tx.totals.put({ user: after.id, sum: offset });
+        },
+      },
+    },
+  });
+
+  it('continues, and warns, if its fold throws for an earlier batch', async () => {
+    const { store, pay, errors } = paymentStore();
+    pay('bob', 1);
+    const saved = await saveAndClose(await store.project(accepting));
+    pay('ada', 2);
+    using report = await store.project(refusing, saved);
+    expect(report.now().totals.size).toBe(2);
+    expect(errors).toMatchObject([{ reason: 'CheckSkipped', message: expect.stringContaining('bob is refused') }]);
+  });
+
+  it('keeps its parked batches', async () => {
+    const { store, pay, errors } = paymentStore();
+    for (const user of ['ada', 'bob']) pay(user, 1);
+    const options = { parkedMax: 1, retry: { times: 0 } };
+    const saved = await saveAndClose(await store.project(refusing, options));
+    using report = await store.project(accepting, { ...options, ...saved });
+    expect([report.now().totals.size, report.parked, errors.length]).toMatchObject([1, [{ offset: 2 }], 1]);
+  });
+
+  it.each([true, false])('keeps rows that depend on history; the heap has room for a copy: %s', async (hasRoom) => {
+    const { store, errors } = paymentStore();
+    const write = (id: string) => store.transact((tx) => tx.users.put({ id, city: 'York' })).offset;
+    // The build sees both rows at offset 2, and the later batches their own offsets.
+    for (const id of ['a', 'b']) write(id);
+    const first = await store.project(firstSeen);
+    write('c');
+    await first.waitFor(write('d'));
+    const saved = await saveAndClose(first);
+    using _heap = vi.spyOn(heap, 'hasRoomFor').mockImplementation((bytes) => hasRoom || bytes === 0);
+    using report = await store.project(firstSeen, saved);
+    expect([...report.now().totals.scan()].map(({ sum }) => sum)).toEqual([2, 2, 3, 4]);
+    expect(errors).toMatchObject(hasRoom ? [] : [{ reason: 'CheckSkipped' }]);
+  });
+
+  it('loses the values that are erased during its verification', async () => {
+    const { store, errors } = paymentStore();
+    const erasing = Promise.withResolvers<void>();
+    const cities = (onFold: () => void) =>
+      projection({
+        name: 'cities',
+        sources: { users },
+        tables: { cities: users },
+        on: { changes: { users: (tx, { after }) => (onFold(), void (after && tx.cities.put(after))) } },
+      });
+    for (let i = 0; i < 5000; i++) store.transact((tx) => tx.users.put({ id: `u${i}`, city: 'York' }));
+    const saved = await saveAndClose(await store.project(cities(() => {})));
+    const resuming = store.project(cities(erasing.resolve), saved);
+    await erasing.promise;
+    await store.erase({ table: 'users', key: 'u0' });
+    using report = await resuming;
+    await report.waitFor(store.head);
+    expect([report.now().cities.size, report.now().cities.has('u0'), errors]).toEqual([4999, false, []]);
   });
 });
 
