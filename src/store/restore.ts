@@ -295,6 +295,8 @@ export function replaceState(
     if ('projectionPast' in state) projectionPast.addReload(state.projectionPast, state.head);
     else projectionPast.addRestore(state.sequences);
   });
+  parts.verifier.doubtReloadedRows();
+  announceReplacement(parts);
 }
 
 /**
@@ -317,11 +319,12 @@ export function replaceHistory(parts: FullParts, state: ReplacementState, histor
     }
     retention.startAt(state.head);
   });
+  announceReplacement(parts);
   end(true);
 }
 
 function replaceContent(parts: FullParts, state: ReplacementState, replaceLog: () => void): void {
-  const { transactions, engine, log, retention, allMetadata, feed, projector } = parts;
+  const { transactions, engine, log, allMetadata, projector } = parts;
   transactions.checkNotNested();
   projector?.rollBackTo(log.head);
   engine.adopt(state.engine);
@@ -331,6 +334,9 @@ function replaceContent(parts: FullParts, state: ReplacementState, replaceLog: (
   parts.deciderStates.clear();
   for (const metadata of allMetadata) metadata.reset(state);
   parts.projectionGuard.addState();
+}
+
+function announceReplacement({ feed, retention }: FullParts): void {
   feed.reset();
   retention.trim();
 }

@@ -3,7 +3,7 @@ import type { ProjectionDefinition } from '../definition/projection.js';
 
 /** What a process does with the results of its verification. */
 export interface RowKeeper {
-  /** Gives a projection the rows of its code. Resolves with the reason, as a clause, if another process must do that. */
+  /** Gives a projection the rows of its code. If it must leave them, it resolves with the reason, as a clause. */
   repair(definition: ProjectionDefinition): Promise<string | undefined>;
   /** Appends an empty batch in which `write` runs, if this process may write. */
   record?(write: (tx: OpenTransaction) => void): Promise<unknown>;

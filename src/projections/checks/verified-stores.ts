@@ -5,7 +5,7 @@ const REMEMBERED_MAX = 20_000;
 
 type LogHead = Pick<Log, 'lineage' | 'head'>;
 
-/** The projections that a process has verified in its closed tenants, so that a tenant that reopens can skip the work. */
+/** The projections that a process has verified in its closed tenants, so that they can reopen without that work. */
 export class VerifiedStores {
   /** By lineage, in the order in which the stores have closed. */
   readonly #closed = new Map<string, { readonly head: number; readonly projections: readonly string[] }>();

@@ -5,10 +5,9 @@ import type { Steps } from '../../platform/async/steps.js';
 import { isCompacted } from '../../log/position.js';
 import { MemoirError } from '../../platform/errors.js';
 import { isFoldError } from '../building/fold-retry.js';
-import { FROM_RETAINED, isMigrated, KEEP_ROWS, obstaclesOf } from '../building/obstacles.js';
+import { FROM_RETAINED, isMigrated, obstaclesOf } from '../building/obstacles.js';
 import { isUnreadableHistory } from '../building/recorded-start.js';
 import { retiredFieldsReason } from '../building/retired-events.js';
-import type { ProjectionDefinition } from '../definition/projection.js';
 import { differenceWithValues } from '../row-differences.js';
 import type { Check } from './check-input.js';
 import { compareProjection, type Comparison } from './compare-projection.js';
@@ -16,6 +15,7 @@ import { compareRetained } from './compare-retained.js';
 import { handingOver } from './handover.js';
 import { skippedForMigration } from './skipped-projections.js';
 import { failBatch } from './state-search.js';
+import { changedFoldError, reportSkippedBatches } from './verification-messages.js';
 
 export interface Verdict {
   /** The first rows that differ. They are in words, so that they do not keep the tables of the new fold in memory. */
@@ -52,7 +52,7 @@ function* compare(check: Check): Steps<Verdict> {
   const retained = yield* handingOver(check, compareRetained);
   const { differences: found, hadInput, followsRepair } = retained;
   const failure = retained.failure ?? wholeFailure;
-  if (failure !== undefined) reportSkippedBatches(check, failure);
+  if (failure !== undefined) reportSkippedBatches(owner, definition, failure);
   // Right after a repair, the rows of the sources must still give the repaired rows.
   const isJustRepaired = definition.from === 'rows' && followsRepair && !hadInput;
   const differences = isJustRepaired ? ofWhole : found.map(differenceWithValues);
@@ -76,17 +76,6 @@ function* compareWhole(check: Check): Steps<{ readonly whole?: Comparison; reado
   }
 }
 
-function reportSkippedBatches({ definition: { name: projection }, owner: { settings } }: Check, cause: MemoirError) {
-  const problem = `the projection ${projection} was verified only with the later part of the log: ${cause.message}`;
-  if (cause.code === 'Damaged') {
-    const { file, byte } = cause;
-    const place = { ...(file !== undefined && { file }), ...(byte !== undefined && { byte }) };
-    return settings.onError(new MemoirError('Damaged', problem, { projection, cause, ...place }));
-  }
-  const advice = 'A changed fold goes unnoticed if only earlier batches show it. Let the folds accept all batches';
-  settings.warn('CheckSkipped', { projection, cause }, () => `${problem}. ${advice}. ${KEEP_ROWS}`);
-}
-
 /** Why no build may replace the rows, with the way to allow one; undefined if a build may. */
 function obstacleToBuild({ definition, owner, log }: Check, failure: MemoirError | undefined): string | undefined {
   const hasWholeLog = log.floor === 1 && failure === undefined;
@@ -98,19 +87,3 @@ function obstacleToBuild({ definition, owner, log }: Check, failure: MemoirError
 }
 
 const NEEDS_FIRST_BATCHES = 'a build needs the first batches of the log, which are deleted or cannot be read';
-
-/** @param obstacle why the rows cannot be rebuilt, with the way to allow that */
-export function changedFoldError(
-  { name: projection }: ProjectionDefinition,
-  differences: readonly string[],
-  obstacle: string,
-) {
-  const message =
-    `the projection ${projection} has other rows than its code gives: ${describeDifferences(differences)}. ` +
-    `The rows cannot be rebuilt, because ${obstacle}. ${KEEP_ROWS}. Otherwise, undo the change`;
-  return new MemoirError('ProjectionStale', message, { reason: 'FoldChanged', projection });
-}
-
-export function describeDifferences(differences: readonly string[]): string {
-  return `${differences.join('. ')}. A fold has changed, or something that it uses, such as a constant or the time zone`;
-}

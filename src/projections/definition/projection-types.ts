@@ -106,8 +106,8 @@ export interface ProjectionSources<S extends Tables, E extends Events> extends K
    * but is correct only if there are no folds of events, and the result depends only on the current rows.
    *
    * `'retained'` is like `'log'` as long as the log has its first batch. After that, a build takes the projection's
-   * rows from the oldest snapshot, or no rows if the snapshot has none that fit, and folds the later batches. The result
-   * is then not what the whole log would give. With `'log'`, a store that needs such a build refuses to open.
+   * rows from the oldest snapshot, or no rows if the snapshot has none that fit, and folds the later batches. The
+   * result is then not what the whole log would give. With `'log'`, a store that needs such a build refuses to open.
    *
    * A reader of a rebuilt projection that cannot be rebuilt itself folds the changed rows instead, and warns with
    * `ReaderNotRebuilt`. If its rows are wrong then, they are repaired if possible.

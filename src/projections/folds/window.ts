@@ -35,7 +35,7 @@ export interface WindowOptions<N extends string, E extends Events, M> extends Ke
   readonly measures: M;
   /** Increase it when you change the definition, so that results of the old one are not reused. Default: 1. */
   readonly version?: number;
-  /** `'retained'` allows a build although the log has deleted its first batches, as for `projection`. Default: `'log'`. */
+  /** `'retained'` allows a build without the log's first batches, as for `projection`. Default: `'log'`. */
   readonly from?: 'log' | 'retained';
 }
 

@@ -19,7 +19,7 @@ import { tablesForFollower, type StandaloneProjection } from '../../projections/
 import { sourceBatches } from '../../projections/chains/source-batches.js';
 import { checkOfHead, type Check } from '../../projections/checks/check-input.js';
 import { compareProjection, differencesFrom } from '../../projections/checks/compare-projection.js';
-import { describeDifferences } from '../../projections/checks/verify-projection.js';
+import { describeDifferences } from '../../projections/checks/verification-messages.js';
 import type { ProjectionDefinition } from '../../projections/definition/projection.js';
 import { emptyState, hasWholeLog } from '../../projections/new-build.js';
 import { differenceWithValues, type Difference } from '../../projections/row-differences.js';

@@ -27,8 +27,9 @@ export interface StoreMetrics {
  *
  * The first 100 values of the label named `label` get their own time series, and later values are reported as `other`.
  *
- * For the result of `openStores`, call `metrics` when the program starts. A node reports on members only while it is `running` and has a leader. Give a backup a
- * name of its own. The age of a backup also grows while the folder has no batches, and after the backup has ended.
+ * For the result of `openStores`, call `metrics` when the program starts. A node reports on members only while it
+ * is `running` and has a leader. Give a backup a name of its own. The age of a backup also grows while the folder has
+ * no batches, and after the backup has ended.
  *
  * @param stores a store, or several by name; the name is the label `store`, and `default` for a single one. The
  *   result of `openStores` counts as one store, and each reading calls `stats()` of all its open stores. Read-only

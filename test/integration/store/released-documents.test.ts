@@ -86,12 +86,9 @@ it.each([1, 10])('repairs the rows that two folds have written, with the fold of
   expect(foldedRows(store)).toEqual(await expectedRows(12, { factor }));
 });
 
-it('refuses the rows of a pipeline with hidden state, until the pipeline is corrected', async () => {
+it('refuses a pipeline with hidden state, until the pipeline is corrected', async () => {
   const dir = copyOf('hidden');
-  await using store = await openDocuments(dir, avro, { hidesState: true });
-  expect(() => store.now().total.get(0)).toThrow(expect.objectContaining({ reason: 'HiddenState' }));
-  expect(store.now().documents.size).toBe(3);
-  await store.close();
+  await expect(openDocuments(dir, avro, { hidesState: true })).rejects.toMatchObject({ reason: 'HiddenState' });
   await using corrected = await openDocuments(dir, avro);
   expect(foldedRows(corrected)).toEqual(await expectedRows(3));
 });

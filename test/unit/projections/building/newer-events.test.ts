@@ -104,6 +104,7 @@ describe('the release after such a rollback', () => {
 
   it('continues the rows with online rebuilds, too', async () => {
     await using store = await openStore({ ...optionsOf({}), rebuild: 'online' });
+    await store.waitForRebuilds();
     expect(levelIn(store)).toBe(15);
   });
 

@@ -239,7 +239,7 @@ describe('the verification', () => {
     expect(await run(revenue(() => JSON.parse('') as number))).toMatchObject(SKIPPED);
   });
 
-  it('continues after the batches for which a fold throws, and refuses a difference that no build could correct', async () => {
+  it('continues after a fold has thrown, and refuses a difference that no build could correct', async () => {
     await run(revenue(), insert(40));
     const picky = (amount: typeof net) =>
       revenue((order) => (order.id < 9 ? (JSON.parse('') as number) : amount(order)));

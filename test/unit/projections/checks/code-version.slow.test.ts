@@ -33,7 +33,7 @@ async function open(one = revenue(), options: object = {}) {
   return store;
 }
 
-/** Starts a process, and lets it write. Returns the total that it has served first, and the orders that its start folded. */
+/** Starts a process, and lets it write. Returns its first total, and how many orders its start has folded. */
 async function run(
   codeVersion: string | undefined,
   amount = net,
@@ -162,7 +162,7 @@ describe('a pipeline', () => {
     return { pay, [Symbol.asyncDispose]: () => store.close() };
   }
 
-  it('is not recorded before it has passed two batches, so one write in each process still shows its state', async () => {
+  it('is not recorded before two batches, so one write in each process still shows its state', async () => {
     await using first = await openPipeline(payments.unseeded);
     await first.pay();
     await first[Symbol.asyncDispose]();

@@ -338,6 +338,20 @@ describe.each(['one', 'many'] as const)('two releases on a shared log with %s wr
   });
 });
 
+it('a live query never shows the rows with which other code has ended a stale state', async () => {
+  const medium = new BlockMedium();
+  const log = () => sharedLog(() => Promise.resolve(medium.open()), { name: 'shop', takeoverMs: 60_000 });
+  const writer = await open([revenue()], { log: log() });
+  await insertOrders(writer.store, 3);
+  const follower = await open([revenue(net, { version: 2 })], { log: log() });
+  const seen: unknown[] = [];
+  follower.store
+    .live(revenue().read)
+    .subscribe({ next: (total) => seen.push(total), error: () => seen.push('refused') });
+  await writer.store.rebuild(revenue(gross, { version: 2 }));
+  await expect.poll(() => seen).toEqual(['refused']);
+});
+
 describe('in a cluster', () => {
   const order = commandOn({ orders })(z.int(), (tx, id) => void tx.orders.insert({ id, net: 100, tax: 20 }));
   const release = (...projections: object[]) => ({ tables: { orders }, events, projections, commands: { order } });
@@ -389,6 +403,18 @@ describe('in a cluster', () => {
     const leader = nodes.find((node) => node.status().id === node.status().leader)!;
     const follower = nodes.findLast((one) => one !== leader)!;
     expect(await follower.read(revenue().read as never)).toBe(120);
+  });
+
+  it('an erasure leaves the rows of all nodes verified', async () => {
+    const fold = vi.fn<typeof net>(net);
+    const { nodes } = await restartWith(revenue(fold));
+    await nodes[0].run('order', 2);
+    const seen: unknown[] = [];
+    for (const node of nodes) await node.read(() => 0);
+    for (const { store } of nodes) store.changes().subscribe(() => seen.push(...(store.stats().rebuilds ?? [])));
+    await nodes[0].erase({ table: 'orders', key: 1 } as never);
+    for (const node of nodes) expect(await node.read(revenue().read as never)).toBe(100);
+    expect(seen).toEqual([]);
   });
 
   it('a new leader takes over without folding the log again', async () => {

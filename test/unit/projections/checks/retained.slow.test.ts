@@ -63,7 +63,7 @@ async function run(release: StockRelease, ...quantities: number[]) {
   return levelIn(store);
 }
 
-/** Receives 100 before the oldest snapshot, and 10 and 1 after it. Only the batches after that snapshot are retained. */
+/** Receives 100 before the oldest snapshot, and 10 and 1 after it. Only the later batches are retained. */
 async function begin(release: StockRelease = {}, more: object = {}): Promise<void> {
   await using store = await open(release, { keep: { batches: 1 }, ...more });
   const { offset } = await receive(store, 100);

@@ -1,4 +1,4 @@
-// What the verification makes of rows that differ from a new fold for a good reason, and of their neighbours that are wrong.
+// What the verification makes of rows that differ from a new fold for a good reason, and of wrong ones like them.
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 
