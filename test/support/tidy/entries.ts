@@ -5,7 +5,7 @@ import { declarations, type Parsed } from '../repository/source.js';
 const BANNED_WORDS = ['Revision', 'Version', 'Commit', 'Record', 'Document', 'Util', 'Utils', 'Helper', 'Helpers'];
 
 /** Names in which `Version` is allowed. */
-const VERSIONED = /(schema|fold|projection|package)Version/i;
+const VERSIONED = /(code|schema|fold|projection|package)Version/i;
 
 /** `export *`, default exports, and re-exports outside the entries. */
 export function exportProblems(files: readonly Parsed[], entries: readonly string[]): string[] {
