@@ -99,7 +99,7 @@ export class SourceFolder {
   /** Fixes the log at its current head. Undefined if a snapshot is newer: it may have replaced one that is needed. */
   async #freeze(follower: Follower): Promise<FrozenLog['log'] | undefined> {
     const { lineage, floor, compactedBefore, head, erasure, retention } = follower;
-    const schema = await follower.newestSchema?.();
+    const schema = await follower.newestSchema();
     const snapshots = await follower.shelf.list();
     const [newest = 0] = snapshots;
     if (newest > follower.head)

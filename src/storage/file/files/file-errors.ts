@@ -69,3 +69,8 @@ export function unreadableError(path: string, cause: unknown): MemoirError {
   const message = `cannot read ${path}: ${messageOf(cause)}. Check the disk`;
   return new MemoirError('Damaged', message, { file: path, byte: 0, cause });
 }
+
+/** Describes a folder whose log ends before its newest snapshot. */
+export function snapshotAheadText(snapshot: number, head: number): string {
+  return `has a snapshot of offset ${snapshot}, but its log ends with entry ${head}: later entries were lost`;
+}

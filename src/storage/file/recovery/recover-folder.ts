@@ -2,6 +2,7 @@ import { MemoirError } from '../../../platform/errors.js';
 import type { ByteCodec } from '../../../codecs/schema/byte-codec.js';
 import { missingBatches, missingFiles } from '../backup/backup-manifest.js';
 import { readCompletedBackup, removeManifest } from '../backup/backup-record.js';
+import { snapshotAheadText } from '../files/file-errors.js';
 import { BACKUP_RECORD, NODE_MARK, snapshotsIn } from '../files/file-names.js';
 import type { Host } from '../host/host.js';
 import type { FoundFolder } from '../lock/lock-record.js';
@@ -58,10 +59,6 @@ async function findLossOfBackup({ disk }: Host, dir: string, { last }: Recovered
   const manifest = (await readCompletedBackup(disk, dir))?.manifest;
   const missing = [...(await missingFiles(disk, dir, manifest)), ...missingBatches(last.offset, manifest)];
   return missing.length === 0 ? undefined : `is a backup that lacks ${missing.join(', ')}`;
-}
-
-export function snapshotAheadText(snapshot: number, head: number): string {
-  return `has a snapshot of offset ${snapshot}, but its log ends with entry ${head}: later entries were lost`;
 }
 
 /** Describes the data that a folder has lost. Undefined if everything that was written can be recovered. */

@@ -29,7 +29,7 @@ function inDatabase(): () => LogPlan {
 async function open(plan: () => LogPlan, options: object = {}): Promise<Ledger> {
   const store = await openStore({ tables, events, log: plan(), retain: 'all', environment: 'test', ...options });
   onTestFinished(() => store.close());
-  return store as unknown as Ledger;
+  return store;
 }
 
 async function stored(plan: () => LogPlan) {
