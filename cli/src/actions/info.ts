@@ -44,7 +44,8 @@ function asJson(summary: LogSummary, schema: StoreSchema): unknown {
 
 function asText(summary: LogSummary, schema: StoreSchema): string {
   const { dir, files, floor, head, indexBytes } = summary;
-  const [segments, snapshots] = [filesOf(summary, 'segment'), filesOf(summary, 'snapshot')];
+  const segments = filesOf(summary, 'segment');
+  const snapshots = filesOf(summary, 'snapshot');
   const parts = [
     `${formatBytes(sizeOf(segments))} in ${countOf(segments.files.length, 'log file')}`,
     `${formatBytes(sizeOf(snapshots))} in ${countOf(snapshots.files.length, 'snapshot')}`,

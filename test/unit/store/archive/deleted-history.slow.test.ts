@@ -23,7 +23,7 @@ function inFolder(folder = new LedgerFolder()): () => LogPlan {
 
 function inDatabase(): () => LogPlan {
   const medium = new BlockMedium();
-  return () => sharedLog(() => Promise.resolve(medium.open()), { snapshotEvery: { batches: 10_000 } });
+  return () => sharedLog(() => Promise.resolve(medium.open()), { name: 'test', snapshotEvery: { batches: 10_000 } });
 }
 
 async function open(plan: () => LogPlan, options: object = {}): Promise<Ledger> {
@@ -212,7 +212,7 @@ it('does not count the batches that replace those which a database has lost as d
   const medium = new BlockMedium();
   let timeline = 'first';
   const connect = () => Promise.resolve(Object.assign(medium.open(), { timeline: () => Promise.resolve(timeline) }));
-  const failingOver = () => sharedLog(connect, { writers: 'many' });
+  const failingOver = () => sharedLog(connect, { name: 'test', writers: 'many' });
   await compacted(failingOver, 30, 20);
   medium.lose(medium.last - 12);
   timeline = 'second';
