@@ -24,9 +24,9 @@ it('reads, replays and undoes the timers of a program that has commands and no e
     ['log', dir],
     ['replay', dir],
     ['undo', dir, '2'],
-    ['compact', dir, '--keep', '100'],
   ])
     expect([args[0], await memoir(...args, ...definitions)]).toMatchObject([args[0], { code: 0, err: '' }]);
+  expect((await memoir('compact', dir, '--keep', '100', ...definitions)).code).toBe(0);
   const answer = await memoir('sql', dir, 'select timerKey from "memoir.timers"', '--json', ...definitions);
   expect([valuesIn(answer), answer.err]).toEqual([[{ timerKey: 'a' }], '']);
   await using reader = await openStore({ ...orders, log: fileLog({ dir }), readOnly: true });

@@ -2,11 +2,12 @@ import { copyRows } from '../../engine/tables/copy-rows.js';
 import { definitionsOf } from '../../engine/tables/engine-definitions.js';
 import { Engine } from '../../engine/tables/engine.js';
 import type { PinnedState } from '../../engine/views/view.js';
-import { erasureOffset } from '../../log/system-catalog/erasures.js';
+import { incompleteRanges } from '../../log/system-catalog/incomplete-ranges.js';
 import { runSteps } from '../../platform/async/steps.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { TimeSlice } from '../../platform/scheduling/time-slices.js';
+import { ownerOf } from '../past/refusals.js';
 import type { ProjectionParts } from '../projections-feature.js';
 import { checkedLogOf } from './log-input.js';
 import { applyLogged, loadSnapshot, snapshotsUpTo, SnapshotUnusable } from './recorded-start.js';
@@ -47,15 +48,12 @@ export class RetainedStart {
 
   async #loadTables(engine: Engine, group: StandaloneProjection['group']): Promise<number> {
     const parts = this.#parts;
-    const { retained, metadata } = parts;
+    const { retained } = parts;
     const pacer = new TimeSlice(platform);
     const input = { source: parts, log: checkedLogOf(retained, pacer), pacer };
     const all = await runSteps(snapshotsUpTo(input, retained.head));
     const snapshots = all.filter((offset) => offset > (this.#failure?.offset ?? -1));
-    // The states before an erasure lack the rows of projections that it has changed.
-    const loadsDerivedRows = [...engine.tables.keys()].some((name) => parts.settings.derivedTables.has(name));
-    const erasure = this.#isInBackground && !loadsDerivedRows ? undefined : erasureOffset(metadata.sequences);
-    const start = Math.max(snapshots[0] ?? retained.retainedFrom - 1, erasure ?? 0);
+    const start = Math.max(snapshots[0] ?? retained.retainedFrom - 1, firstCompleteState(parts, engine));
     const snapshot = snapshots.findLast((offset) => offset <= start);
     if (snapshot === undefined) {
       this.#reached = Infinity;
@@ -83,6 +81,13 @@ export class RetainedStart {
     this.#failure = { offset: this.#reached, error };
     return true;
   }
+}
+
+/** The offset from which no erasure has removed rows of the projections whose tables an engine has. */
+function firstCompleteState({ metadata, settings }: ProjectionParts, engine: Engine): number {
+  const owners = new Set(engine.tables.keys().map((table) => ownerOf(settings.projections, table)));
+  const ranges = incompleteRanges(metadata.sequences).filter(({ projection }) => owners.has(projection));
+  return ranges.reduce((first, { to }) => Math.max(first, to + 1), 0);
 }
 
 /** Fills an engine with the store's rows at an offset. @param checked the tables that must have been readable then */

@@ -7,6 +7,7 @@ import { compactedError } from '../../log/position.js';
 import { correctionOffset, erasureOffset } from '../../log/system-catalog/erasures.js';
 import { recordsProjection } from '../../log/system-catalog/kinds.js';
 import { SLICE_MS } from '../../platform/scheduling/time-slices.js';
+import { pinInput } from '../building/pin-input.js';
 import { upstreamOf } from '../building/projection-versions.js';
 import { StandaloneProjection } from '../building/standalone-projection.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
@@ -57,9 +58,9 @@ export async function* sourceBatches(
   reader: ProjectionDefinition,
   last: number,
 ): AsyncGenerator<AnyBatch, void, undefined> {
-  const { retained: log, retention, settings, transactions } = source;
+  const { retained: log, settings, transactions } = source;
   let next = 1;
-  const release = retention.pinBatches(`the projection ${reader.name}`, () => next);
+  const release = pinInput(source, `the projection ${reader.name}`, () => next);
   try {
     const upstream = await verifiedUpstream(source, older, reader);
     const inMemory = log.floor === 1 ? log.read(1, last) : undefined;

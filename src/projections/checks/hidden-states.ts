@@ -38,10 +38,6 @@ export class HiddenStates {
     this.search = { ...SEARCH_OF_BUILD, onFound: (found, inputs) => this.#onFoundInTransaction(found, inputs) };
   }
 
-  get hasFindings(): boolean {
-    return this.#found.size > 0;
-  }
-
   /** Reports a finding in the committed batches, and refuses reads from now on. */
   refuseReads(found: MemoirError, definitions = this.#projector().definitionsAt(this.#parts.log.head)): void {
     const definition = definitions.find(({ name }) => name === found.projection)!;

@@ -14,7 +14,7 @@ export function skippedForMigration(name: string): Skipped {
   return skippedProjection(name, 'Migrated', 'whose rows `migrate` converts');
 }
 
-export function skippedForBatches(name: string, { floor, retainedFrom }: CheckedLog): Skipped {
+export function skippedForBatches(name: string, { floor, retainedFrom }: Omit<CheckedLog, 'read'>): Skipped {
   const isRetained = retainedFrom === 1;
   const to = (isRetained ? floor : retainedFrom) - 1;
   const why = isRetained

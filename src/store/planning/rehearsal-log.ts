@@ -47,6 +47,10 @@ export class RehearsalLog implements ByteLog {
     return this.#source.floor;
   }
 
+  get compactedBefore(): number | undefined {
+    return this.#source.compactedBefore;
+  }
+
   get head(): number {
     return this.#base + this.#appended.length;
   }

@@ -94,12 +94,10 @@ class Life {
     const deletes = random.bool(0.2);
     if (erases) await this.#erase(store as never);
     if (deletes) await this.#deleteHistory(store as never);
-    if (!this.#hasWholeLog && (erases || deletes)) this.#startAt(expected());
+    if (deletes) this.#startAt(expected());
     // A release that lacks an event type sees a change only in the other inputs.
     await emit('Received');
     check();
-    await store.close();
-    if (deletes) await this.#log.compact({ keep: 2 });
   }
 
   /** Returns undefined if the release is refused. The plan must agree with the opening. */

@@ -72,8 +72,6 @@ async function begin(release: StockRelease = {}, more: object = {}): Promise<voi
   store.compact(offset + 1);
   await store.saveSnapshot();
   await receive(store, 1);
-  await store.close();
-  await (log() as Partial<ReturnType<typeof fileLog>>).compact?.({ keep: 2 });
 }
 
 const headOfLog = async () => (await planRelease(optionsOf({ keepRows: true }, {}))).tried.batches;
@@ -301,7 +299,7 @@ describe.each(['a folder', 'a shared log'])('on %s without its first batches', (
   });
 });
 
-it('a changed fold is found after an erasure, and a build begins after that erasure', async () => {
+it('a changed fold is found after an erasure, and a build folds the batches before an erasure that has spared its rows', async () => {
   await begin();
   await using store = await open();
   await store.transact((tx) => tx.notes.put({ id: 'ada@example.org', text: '' }));
@@ -310,7 +308,19 @@ it('a changed fold is found after an erasure, and a build begins after that eras
   await store.close();
   expect(await run({})).toBe(1111);
   await expect(run({ factor: 2 })).rejects.toMatchObject({ reason: 'FoldChanged' });
-  expect(await run({ factor: 2, from: 'retained' })).toBe(2111);
+  expect(await run({ factor: 2, from: 'retained' })).toBe(2122);
+});
+
+it('a build does not fold deleted batches that the files still have', async () => {
+  await using store = await open();
+  await receive(store, 100);
+  await store.saveSnapshot();
+  store.compact((await receive(store, 10)).offset);
+  await store.close();
+  expect(readdirSync(dir).filter((name) => name.startsWith('log-'))).toHaveLength(2);
+  await expect(run({ factor: 2 })).rejects.toMatchObject({ reason: 'FoldChanged' });
+  await expect(run({ version: 2 })).rejects.toMatchObject({ code: 'OffsetCompacted' });
+  expect(await run({ factor: 2, from: 'retained' })).toBe(120);
 });
 
 describe('damage in a batch before an intact snapshot', () => {

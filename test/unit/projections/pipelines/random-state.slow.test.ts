@@ -135,6 +135,8 @@ async function trial(seed: number, family: Family, mode: 'development' | 'produc
 
   const committed: Input[] = [];
   let [failures, refusedReads] = [0, 0];
+  let hash: unknown;
+  let isOpen = true;
   /** Returns false if hidden state has failed the transaction. */
   const succeeds = async (transact: () => unknown): Promise<boolean> => {
     try {
@@ -159,16 +161,20 @@ async function trial(seed: number, family: Family, mode: 'development' | 'produc
       refusedReads++;
     }
   };
-  const reopen = async (): Promise<void> => {
+  /** Returns false if hidden state keeps the store from opening. */
+  const reopens = async (): Promise<boolean> => {
+    hash = store.stateHash();
     await store.close();
-    store = await open();
-    checkRows();
+    const isOpen = await succeeds(async () => (store = await open()));
+    if (isOpen) checkRows();
+    else refusedReads++;
+    return isOpen;
   };
   const draw = (): Input =>
     below(4) === 0
       ? { type: 'Priced', data: { k: 0, v: below(5) } }
       : { type: 'Sold', data: { k: below(3), v: below(5), who: `u${below(3)}`, name: 'Somebody' } };
-  for (let step = 0; step < 40; step++) {
+  for (let step = 0; step < 40 && isOpen; step++) {
     const batch = Array.from({ length: 1 + below(2) }, draw);
     const emit = (tx: { emit(type: never, data: never): unknown }): void => {
       for (const { type, data } of batch) tx.emit(type as never, data as never);
@@ -178,7 +184,7 @@ async function trial(seed: number, family: Family, mode: 'development' | 'produc
     else if (action < 8) {
       batch.push({ type: 'Refused', data: {} });
       await expect(store.transact(emit)).rejects.toThrow(/refusing|keeps state/);
-    } else if (action < 10) await reopen();
+    } else if (action < 10) isOpen = await reopens();
     else if (action < 12) {
       const who = `u${below(3)}`;
       await store.erase({ table: 'users', key: who }, { fields: { name: 'erased' }, keep: ['event:Sold.name'] });
@@ -188,19 +194,19 @@ async function trial(seed: number, family: Family, mode: 'development' | 'produc
     else checkRows();
     if (family !== 'stateful') checkRows();
   }
-  await reopen();
-  await using last = store;
+  if (isOpen) await reopens();
+  await store.close();
   return {
     failures,
     refusedReads,
     reports: reasons.filter((reason) => reason === 'HiddenState').length,
-    hash: last.stateHash(),
+    hash,
   };
 }
 
 describe('a random pipeline', () => {
   it(
-    'with state has the right rows, or refuses reads, and has one hash in both modes',
+    'with state has the right rows, or is refused, and has one hash in both modes',
     async () => {
       const results = [];
       for (const seed of SEEDS) {

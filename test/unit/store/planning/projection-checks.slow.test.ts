@@ -64,10 +64,10 @@ describe.each([
   });
 });
 
-it('checks only projections of rows if the first batches are gone', async () => {
+it('names the missing batches if the log has none left', async () => {
   const { node, log } = await cluster();
   await node.deleteHistory(node.appliedIndex);
   await node.close();
   const { a, c } = await check(log, copiesIn(2, copies));
-  expect([a, c![0]]).toEqual([['skipped', expect.stringContaining('no longer has batches 1 to')], 'different']);
+  expect([a, c]).toEqual(Array(2).fill(['skipped', expect.stringContaining('no longer has batches 1 to')]));
 });

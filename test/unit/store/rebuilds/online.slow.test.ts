@@ -66,6 +66,7 @@ describe.each([
     await store.saveSnapshot();
     await store.close();
     const next = await open(log, [spent(2)], { keep: { batches: 2 } });
+    await next.waitForRebuilds();
     for (const [offset, cents] of [
       [102, STALE],
       [101, STALE],
