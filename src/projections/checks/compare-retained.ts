@@ -41,6 +41,12 @@ export interface RetainedComparison {
   readonly followsRepair: boolean;
 }
 
+interface Inputs {
+  count: number;
+  /** The first batch with an event that only a newer release folds. */
+  firstNewer?: number;
+}
+
 /** @throws `Defect` if a pipeline has state outside its tables */
 export function compareRetained(check: Check): Steps<RetainedComparison> {
   return new RetainedFold(check).compare();
@@ -108,17 +114,22 @@ class RetainedFold {
       replacement && rebuiltBy(replacement) === definition.name ? startOfBuild(replacement) : undefined;
     const repeatsBuild = buildStart !== undefined && buildStart >= Math.max(oldest, this.#skippedTo);
     const start = repeatsBuild ? buildStart : Math.max(oldest, replacedAt, this.#skippedTo);
-    const inputs = { count: 0 };
+    const inputs: Inputs = { count: 0 };
     const folded = yield* withCopiesIfNeeded((copiesSources) =>
       this.#foldFrom(start, copiesSources, repeatsBuild ? Infinity : replacedAt, inputs),
     );
+    // The logged changes before a rebuild are those of an earlier fold, so they cannot stand in for the present one.
+    if ((inputs.firstNewer ?? Infinity) < replacedAt) {
+      this.#skippedTo = replacedAt;
+      return yield* this.#attempt();
+    }
     const found = yield* differencesFrom(check, folded);
     const followsRepair = replacement?.meta['repair'] === true;
     return { differences: found, failure: this.#failure, hadInput: inputs.count > 0, followsRepair };
   }
 
   /** @param replacedAt a snapshot before this offset need not have the rows of the projection */
-  *#foldFrom(start: number, copiesSources: boolean, replacedAt: number, inputs: { count: number }): Steps<Refolded> {
+  *#foldFrom(start: number, copiesSources: boolean, replacedAt: number, inputs: Inputs): Steps<Refolded> {
     const check = this.#check;
     const { definition, owner, log, last } = check;
     const snapshot = (this.#reached = this.#snapshots.findLast((offset) => offset <= start)!);
@@ -134,7 +145,10 @@ class RetainedFold {
       for (const batch of batches) {
         onBatch(batch);
         if (newerEventIn(definition, batch, owner.settings) === undefined) yield batch;
-        else takeLoggedChanges(engine, definition, batch);
+        else {
+          inputs.firstNewer ??= batch.offset;
+          takeLoggedChanges(engine, definition, batch);
+        }
       }
     }
     const input = log.read(last.offset, selectionOf([definition], copiesSources), start + 1);

@@ -142,6 +142,15 @@ describe.each(['a folder', 'a shared log'])('on %s without its first batches', (
     expect([await run({ from: 'retained', factor: 2 }), await run({ from: 'retained' })]).toEqual([122, 111]);
   });
 
+  it('a rollback that lacks an event type accepts the rows of a build that has folded such an event', async () => {
+    await begin();
+    await using newer = await open({ restocks: true });
+    await newer.transact((tx) => tx.emit('Restocked' as never, { sku: 'a', qty: 1000 } as never));
+    await newer.close();
+    const release = { from: 'retained', factor: 2 } as const;
+    expect([await run({ ...release, restocks: true }, 1), await run(release)]).toEqual([2124, 2124]);
+  });
+
   it('keepRows accepts a changed fold, and can be removed again', async () => {
     await begin();
     expect(await run({ factor: 2, keepRows: true }, 1)).toBe(113);
