@@ -165,10 +165,10 @@ async function trial(seed: number, family: Family, mode: 'development' | 'produc
   const reopens = async (): Promise<boolean> => {
     hash = store.stateHash();
     await store.close();
-    const isOpen = await succeeds(async () => (store = await open()));
-    if (isOpen) checkRows();
+    const hasOpened = await succeeds(async () => (store = await open()));
+    if (hasOpened) checkRows();
     else refusedReads++;
-    return isOpen;
+    return hasOpened;
   };
   const draw = (): Input =>
     below(4) === 0

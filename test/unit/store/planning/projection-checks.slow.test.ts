@@ -69,5 +69,5 @@ it('names the missing batches if the log has none left', async () => {
   await node.deleteHistory(node.appliedIndex);
   await node.close();
   const { a, c } = await check(log, copiesIn(2, copies));
-  expect([a, c]).toEqual(Array(2).fill(['skipped', expect.stringContaining('no longer has batches 1 to')]));
+  for (const one of [a, c]) expect(one).toEqual(['skipped', expect.stringContaining('no longer has batches 1 to')]);
 });
