@@ -7,6 +7,7 @@ import { OldMachine } from '../../../src/fsm/node/upgrade/old-machine.js';
 import { program, summaryOf } from '../../compatibility/golden/generators/nodes/rules-e1a2723.js';
 import type { StoredLog } from '../../compatibility/golden/generators/releases/clusters-1f6edc7.js';
 import golden from '../../compatibility/golden/rules-e1a2723.json' with { type: 'json' };
+import switchedToThird from '../../compatibility/golden/switched-12.json' with { type: 'json' };
 import switched from '../../compatibility/golden/switched-8.json' with { type: 'json' };
 import switchedAgain from '../../compatibility/golden/switched-9.json' with { type: 'json' };
 import { decoded } from '../../support/state-machines/nodes.js';
@@ -130,6 +131,7 @@ describe('a machine with entries of 0.12', () => {
   it.each([
     [4, switched, REFUSED_BY_VERSION_1],
     [7, switchedAgain, REFUSED],
+    [10, switchedToThird, REFUSED],
   ])(
     'replays the stored switch to entries of format %i, and restores the snapshot after it',
     async (format, stored, refused) => {

@@ -46,6 +46,14 @@ async function run(
   return result;
 }
 
+it.each([
+  ['a', 0],
+  ['b', 2],
+])('the codeVersion %s folds %i orders of the golden folder', async (codeVersion, folded) => {
+  cpSync(new URL('../../../compatibility/golden/verified', import.meta.url), dir, { recursive: true });
+  expect(await run(codeVersion)).toEqual({ total: 200, folded });
+});
+
 describe('on a long log', () => {
   const written = suiteFolder();
   beforeAll(async () => {

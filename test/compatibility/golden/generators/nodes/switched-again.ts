@@ -1,16 +1,15 @@
 /**
- * Writes `switched-9.json`: the entries of `switched-8.json`, one with the mark of version 2 that comes too early, the
- * switch to that version, a marked entry after it, and a snapshot in format 9.
+ * Continues a file such as `switched-9.json`: its entries, one with the mark of the current rules that comes too early,
+ * the switch to those rules, a marked entry after it, and a snapshot.
  *
- *     npx tsx test/compatibility/golden/generators/nodes/switched-9.ts FOLDER
+ *     npx tsx test/compatibility/golden/generators/nodes/switched-again.ts EARLIER_FILE NEW_FILE
  */
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { readFileSync, writeFileSync } from 'node:fs';
 
 import { createFsm } from '../../../../../src/entries/fsm.js';
-import earlier from '../../switched-8.json' with { type: 'json' };
 import { program } from './rules-e1a2723.js';
 
+const earlier = JSON.parse(readFileSync(process.argv[2]!, 'utf8')) as { entries: { data: string }[] };
 const fsm = createFsm({ ...program(), lineage: 'golden' });
 const entries: object[] = [];
 
@@ -27,4 +26,4 @@ for (const data of fsm.setupEntries({ upgrade: true })) propose(data);
 propose(fsm.encode('fill', null));
 const snapshot = (await fsm.store.snapshot().toBytes()).toBase64();
 const content = { entries, snapshot, stateHash: fsm.stateHash() };
-writeFileSync(join(process.argv[2]!, 'switched-9.json'), `${JSON.stringify(content, undefined, 2)}\n`);
+writeFileSync(process.argv[3]!, `${JSON.stringify(content, undefined, 2)}\n`);
