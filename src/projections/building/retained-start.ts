@@ -35,35 +35,39 @@ export class RetainedStart {
   }
 
   /** Returns the offset after which the batches are to be folded; undefined if the projection does not allow that. */
-  async load({ definition, engine, group, sources }: StandaloneProjection): Promise<number | undefined> {
+  async load({ definition, engine, group, sources, upstream }: StandaloneProjection): Promise<number | undefined> {
     if (!definition.mayStartAtSnapshot) return undefined;
-    if (!this.#isInBackground) return this.#loadTables(engine, group);
+    const others = upstream === undefined ? [] : [upstream.state];
+    if (!this.#isInBackground) return this.#loadTables([{ engine, group }, ...others]);
     // A background projection starts without rows, even if the store has tables of the same names.
     const definitions = [...definitionsOf(engine)].filter(([name]) => sources.has(name));
     const copies = new Engine(new Map(definitions), this.#parts.settings.filterRows);
-    const start = await this.#loadTables(copies, []);
+    const start = await this.#loadTables([{ engine: copies, group: [] }, ...others]);
     copyRows(copies.tables, copies.version, engine);
     return start;
   }
 
-  async #loadTables(engine: Engine, group: StandaloneProjection['group']): Promise<number> {
+  async #loadTables(targets: readonly Pick<StandaloneProjection, 'engine' | 'group'>[]): Promise<number> {
     const parts = this.#parts;
     const { retained } = parts;
     const pacer = new TimeSlice(platform);
     const input = { source: parts, log: checkedLogOf(retained, pacer), pacer };
     const all = await runSteps(snapshotsUpTo(input, retained.head));
     const snapshots = all.filter((offset) => offset > (this.#failure?.offset ?? -1));
-    const start = Math.max(snapshots[0] ?? retained.retainedFrom - 1, firstCompleteState(parts, engine));
+    const complete = targets.map(({ engine }) => firstCompleteState(parts, engine));
+    const start = Math.max(snapshots[0] ?? retained.retainedFrom - 1, ...complete);
     const snapshot = snapshots.findLast((offset) => offset <= start);
     if (snapshot === undefined) {
       this.#reached = Infinity;
       if (this.#failure !== undefined) throw this.#failure.error;
       // A store in memory has no snapshots, but it has the state before its oldest batch.
-      await copyPastRows(parts, start, engine, []);
+      for (const { engine } of targets) await copyPastRows(parts, start, engine, []);
     } else {
       this.#reached = snapshot;
-      await runSteps(loadSnapshot(input, snapshot, engine, group));
-      await runSteps(applyLogged(input, engine, snapshot, start));
+      for (const { engine, group } of targets) {
+        await runSteps(loadSnapshot(input, snapshot, engine, group));
+        await runSteps(applyLogged(input, engine, snapshot, start));
+      }
     }
     return start;
   }

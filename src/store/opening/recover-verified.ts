@@ -27,7 +27,7 @@ export async function recoverVerified<R extends RecoveredStore>(
     const { verifier, log, feed, streams } = recovery.parts;
     verifier.start(recovery.archive, hashed ?? known ?? verifiedStores?.take(log));
     try {
-      await verifier.check();
+      await (hashed === undefined ? verifier.checkIfRoom() : verifier.check());
     } catch (error) {
       if (isForLackOfRoom(error) && hashed === undefined) {
         hashed = await verifier.checkWithoutRows();

@@ -54,3 +54,8 @@ it('opens and reads a bulk update in the heap that has written it', async () => 
   await run('a bulk update of half a heap');
   expect(await run('a bulk update of half a heap')).toContain(2);
 });
+
+it('verifies a projection of which the heap cannot hold two copies', async () => {
+  await run('a projection of half a heap');
+  expect(await run('a projection of half a heap')).toContain(14_000);
+});

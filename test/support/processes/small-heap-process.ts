@@ -7,6 +7,7 @@ import { createStore as createCoreStore, type CoreStore } from '../../../src/ent
 import {
   createStore,
   openStore,
+  projection,
   table,
   type DurableStore,
   type MemoirError,
@@ -209,6 +210,21 @@ const scenarios: Record<string, () => unknown> = {
       await store.transact((tx) => [...tx.docs.scan()].forEach(({ id }) => tx.docs.update(id, { views: 1 })));
     } else reasons.add((await store.history('docs', 1000)).length);
     await store.close();
+  },
+  async 'a projection of half a heap'() {
+    const events = { Written: t.strict({ id: t.number }) };
+    const pages = projection({
+      name: 'pages',
+      events,
+      tables: { pages: tables.docs },
+      on: { Written: (tx, { data: { id } }) => void tx.pages.put(doc(id, id, 4000)) },
+    });
+    const log = fileLog({ dir, fsync: 'never' });
+    await using store = await openStore({ onError: options.onError, events, projections: [pages], log });
+    for (let first = store.read((db) => db.pages.size); first < 14_000; first += 20)
+      await store.transact((tx) => Array.from({ length: 20 }, (_, i) => tx.emit('Written', { id: first + i })));
+    await store.saveSnapshot();
+    reasons.add(store.read((db) => db.pages.size));
   },
   async 'a stream for each job'() {
     const events = { Done: t.strict({}) };

@@ -281,6 +281,50 @@ describe.each(['a folder', 'a shared log'])('on %s without its first batches', (
     expect(warnings).toContain('ReaderNotRebuilt');
   });
 
+  it('a reader that comes after the correction of its source folds the corrected rows', async () => {
+    await begin({ factor: 100 });
+    const [levels] = stockOf({ from: 'retained' }).projections;
+    const peak = projection({
+      name: 'peak',
+      from: 'retained',
+      sources: levels.tables,
+      tables: { peak: table(Move, { primaryKey: 'sku' }) },
+      on: {
+        changes: {
+          levels: (tx, { after }) =>
+            void tx.peak.put({ sku: 'a', qty: Math.max(after!.qty, tx.peak.get('a')?.qty ?? 0) }),
+        },
+      },
+    });
+    const peakIn = (db: object) => tableIn(db, 'peak').get('a');
+    await using corrected = await open({}, { projections: [levels] });
+    await using inBackground = await corrected.project(peak as never);
+    expect(inBackground.read(peakIn)).toMatchObject({ qty: 10_011 });
+    await corrected.close();
+    for (let left = 2; left > 0; left--) {
+      await using store = await open({}, { projections: [levels, peak] });
+      expect(store.read(peakIn)).toMatchObject({ qty: 10_011 });
+    }
+  });
+
+  it.each([{ factor: 2 }, { version: 2 }])('the plan of %j says what a rollback needs', async (change) => {
+    await begin();
+    const plan = (release: StockRelease) => planRelease(optionsOf({ from: 'retained', ...release }, {}));
+    const { goingBack, changes } = await plan(change);
+    expect([goingBack, (await plan({})).goingBack]).toEqual(['limited', 'safe']);
+    expect(changes).toContainEqual(expect.objectContaining({ note: expect.stringContaining("`from: 'retained'`") }));
+  });
+
+  it('the plan accepts a projection that returns, and continues from its last state', async () => {
+    await begin({}, { projections: [sums('qty')] });
+    await using without = await open({}, { projections: [] });
+    for (const qty of [1000, 0, 0]) await receive(without, qty);
+    await without.close();
+    expect((await planRelease(optionsOf({}, { projections: [sums('qty')] }))).problems).toEqual([]);
+    await using store = await open({}, { projections: [sums('qty')] });
+    expect(store.read(sumIn)).toMatchObject({ qty: 1111 });
+  });
+
   it('a projection from rows is repaired, and repaired back by a rollback that no input precedes', async () => {
     const release = (factor: number) => ({
       projections: [
