@@ -72,6 +72,6 @@ export class OffsetWaiters implements Listener {
   }
 }
 
-function abortedError(offset: number): MemoirError {
+export function abortedError(offset: number): MemoirError {
   return new MemoirError('WaitAborted', `the wait for offset ${offset} was aborted`, { offset });
 }

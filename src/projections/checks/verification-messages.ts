@@ -33,7 +33,10 @@ export function describeDifferences(differences: readonly string[]): string {
 /** @param doubted the projection of the table, or one that it reads */
 export function unverifiedError(table: string, projection: string, doubted: string, problem?: string): MemoirError {
   const refusal = `table ${table} cannot be read until the projection ${doubted} is verified`;
-  const message = problem === undefined ? `${refusal}. Await waitForRebuilds() first` : `${refusal}: ${problem}`;
+  const message =
+    problem === undefined
+      ? `${refusal}. Await waitForRebuilds() first, or waitFor(store.head) in a read-only store`
+      : `${refusal}: ${problem}`;
   return new MemoirError('ProjectionStale', message, { reason: 'FoldChanged', table, projection });
 }
 

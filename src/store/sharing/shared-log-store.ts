@@ -74,6 +74,7 @@ export class SharedLogStore<S extends Tables, E extends Events>
   }
 
   async sync(): Promise<void> {
-    return this.#parts.writer.sync();
+    await this.#parts.writer.sync();
+    await this.#parts.parts.verifier.checkOfReload;
   }
 }

@@ -74,7 +74,7 @@ export class Life {
   /** Deploys a release, writes with it, and checks every open store before and after the writes. */
   async step(): Promise<void> {
     const random = this.#random;
-    const writer = await this.#deploy(this.#drawRelease());
+    const writer = await this.#deploy(this.#drawRelease()).catch((error: MemoirError) => this.#goBackAfter(error));
     if (this.#kind === 'a truncated log') await this.#deleteFirstBatches(writer);
     await this.#check(writer);
     if (this.#kind === 'correct versions' && random.bool(0.4)) await this.#openReader();
@@ -116,6 +116,15 @@ export class Life {
     if (rebuild === 'online' && this.#random.bool(0.5)) await this.#write(writer);
     await writer.store.waitForRebuilds();
     return writer;
+  }
+
+  /** Without the first batches, a changed fold that the retained ones reveal is refused. The last release returns. */
+  #goBackAfter(error: MemoirError): Promise<Process> {
+    const isSuspect = this.#kind === 'a truncated log' && this.checks.forgotten.has(error.projection as never);
+    if (!isSuspect || error.reason !== 'FoldChanged') throw error;
+    this.trace.push('  refused');
+    this.#releases.pop();
+    return this.#deploy(this.#releases.pop()!);
   }
 
   /** Opens a read-only store of a release that has been deployed, or that never will be. */

@@ -228,6 +228,8 @@ export class World implements Site {
   /** Compares the present state of all stores with the model. */
   async check(): Promise<void> {
     await this.settle();
+    const isVerified = (store: Store): boolean => store.stats().rebuilds === undefined;
+    await until('all stores verify their projections', () => this.stores.every(isVerified));
     for (const store of this.stores) {
       store.read((db) => this.checkView(db, store.head));
       expectMatch('the state hash of another store', store.stateHash(), this.writer.stateHash());

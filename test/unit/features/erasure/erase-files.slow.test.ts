@@ -48,7 +48,7 @@ beforeEach(() => {
 const logOf = (options: Partial<FileLogOptions> = {}) =>
   fileLog({ dir, segmentBytes: 8000, host: { disk: fastDisk }, ...options });
 const open = (options: Partial<FileLogOptions> = {}) =>
-  openStore({ ...definitions, log: logOf(options), retain: options.keep ?? 'all' });
+  openStore({ ...definitions, log: logOf(options), retain: 'all' });
 type People = Awaited<ReturnType<typeof open>>;
 
 /** Ten people with addresses, each changed and greeted, with snapshots in between. */
@@ -306,9 +306,11 @@ describe('a log of which little is in memory', () => {
     const store = await openShort();
     await fill(store);
     const target = { table: 'people', key: 'p3' } as const;
-    const names = readdirSync(dir);
+    // Indexes are written in the background.
+    const listed = () => readdirSync(dir).filter((name) => !name.startsWith('index-'));
+    const names = listed();
     const dry = await eraseAsAdvised(store, target, { dryRun: true });
-    expect([readdirSync(dir), store.head, filesWith('address-13@').length > 0]).toEqual([names, 40, true]);
+    expect([listed(), store.head, filesWith('address-13@').length > 0]).toEqual([names, 40, true]);
     const receipt = await eraseAsAdvised(store, target);
     for (const one of [dry, receipt])
       expect(one).toMatchObject({ batches: [4, 14, 24, 34], refolded: ['greetings'], searched: [] });

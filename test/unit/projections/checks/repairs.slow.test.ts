@@ -263,6 +263,21 @@ describe('a read-only store', () => {
     expect(reasons).toEqual(['ProjectionRepaired']);
   });
 
+  it('can read its projections once waitFor has resolved after a restore', async () => {
+    const writer = await open([revenue()]);
+    await insertOrders(writer.store, 3);
+    const { store, total } = await open([revenue()], { readOnly: true });
+    const { promise: reloaded, resolve } = Promise.withResolvers<unknown>();
+    const doubt = vi.spyOn(Verifier.prototype, 'doubtReloadedRows');
+    onTestFinished(() => doubt.mockRestore());
+    await writer.store.restore(await writer.store.snapshot().toBytes());
+    await insertOrders(writer.store, 1);
+    store.live((db) => db.orders.size).subscribe((size) => size === 4 && resolve(size));
+    await reloaded;
+    await store.waitFor(store.head);
+    expect([total(), doubt.mock.calls.length]).toEqual([400, 2]);
+  });
+
   it('does not show rows that only the fold of the writer writes', async () => {
     const writer = await open([revenue()]);
     const { store, total } = await open([revenue(() => 0)], { readOnly: true });
