@@ -105,7 +105,9 @@ export async function copyEntries(
   to.retention?.replace(from.retention?.text);
   const schemas = new Map<string, WrittenSchema>();
   // A snapshot that is still being saved is not listed yet, but the source has begun a segment after it.
-  const ends = new Set([...(await from.shelf.list()), ...(from.schemas?.() ?? []).map((range) => range.from - 1)]);
+  const listed = await from.shelf.list();
+  const later = (from.schemas?.() ?? []).map((range) => range.from - 1).filter((end) => end > (listed[0] ?? 0));
+  const ends = new Set([...listed, ...later]);
   for await (const group of inGroups(from.read(first), ends)) {
     const { schema, offset } = group[0]!;
     if (ends.has(offset - 1)) to.endSegment?.(offset - 1);

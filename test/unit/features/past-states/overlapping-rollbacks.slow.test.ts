@@ -223,7 +223,7 @@ describe.each([
       await deploy(release);
       await deploy('first', 1);
       resume();
-      await expect.poll(() => store.head, { timeout: 20_000 }).toBe(states.length - 1);
+      await store.waitFor(states.length - 1);
       expect([...(await readAll(store, states, random))].filter((offset) => offset > 11)).toEqual([]);
     },
   );
