@@ -50,6 +50,7 @@ async function clusterWith(first: object) {
   async function expectPast(totals: readonly number[]): Promise<void> {
     expect((await hashesOf(...nodes)).size).toBe(1);
     for (const node of nodes) {
+      await node.store.waitFor(node.store.head);
       const at = [...offsets.slice(-totals.length), node.store.head];
       expect(await amountsAt(node.store, at)).toEqual([...totals, totals.at(-1)]);
       expect(boundariesOf(node)).toEqual(boundariesOf(leader()));
