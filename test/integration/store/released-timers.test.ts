@@ -59,5 +59,5 @@ it('a folder with timers has formats that 0.3 refuses', async () => {
   const log = fileLog({ dir: releaseFolder().dir });
   await writeTimers(log);
   const { files } = await log.inspect();
-  expect(files.map(({ format }) => format)).toEqual(['10', '10', '6']);
+  expect(files.map(({ format }) => format)).toEqual(['10', '10', '10', '6']);
 });
