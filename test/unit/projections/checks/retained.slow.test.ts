@@ -307,6 +307,54 @@ describe.each(['a folder', 'a shared log'])('on %s without its first batches', (
     }
   });
 
+  describe('a reader that adds up the level at each event', () => {
+    const chain = (release: StockRelease = {}, options = {}) => {
+      const { projections, events } = stockOf(release);
+      const [levels] = projections;
+      const Received = (tx: object): void => {
+        const own = tableIn(tx, 'sums') as ReturnType<typeof tableIn> & { put(row: object): unknown };
+        own.put({ sku: 'a', qty: Number(own.get('a')?.['qty'] ?? 0) + Number(tableIn(tx, 'levels').get('a')!['qty']) });
+      };
+      const tables = { sums: table(Move, { primaryKey: 'sku' }) };
+      const reader = { name: 'sums', events, sources: levels.tables, tables, on: { Received }, ...options };
+      return [levels, projection(reader as never)];
+    };
+    const retained = { from: 'retained' } as const;
+
+    it.each(['blocking', 'online'])('is corrected with its source by a %s rebuild', async (rebuild) => {
+      await begin({}, { projections: chain(retained, retained) });
+      const projections = chain({ ...retained, factor: 2, version: 2 }, retained);
+      await using store = await open({}, { projections, rebuild });
+      await store.waitForRebuilds();
+      expect(store.read(sumIn)).toMatchObject({ qty: 100 + 120 + 122 });
+    });
+
+    it.each(['blocking', 'online'])('returns with its source, by a %s rebuild, as the plan says', async (rebuild) => {
+      await begin({}, { projections: chain() });
+      await using without = await open({}, { projections: [] });
+      for (const qty of [1000, 1000]) await receive(without, qty);
+      await without.saveSnapshot();
+      await without.close();
+      if (kind === 'a folder')
+        expect((await planRelease(optionsOf({}, { projections: chain() }))).problems).toEqual([]);
+      for (let left = 2; left > 0; left--) {
+        await using store = await open({}, { projections: chain(), rebuild });
+        await store.waitForRebuilds();
+        expect(store.read(sumIn)).toMatchObject({ qty: 100 + 110 + 111 + 1111 + 2111 });
+      }
+    });
+
+    it.each([
+      [{}, false],
+      [retained, true],
+    ])('is added after the correction of a source that then has %j (read-only: %s)', async (source, readOnly) => {
+      await begin({}, { projections: chain().slice(0, 1) });
+      await (await open({}, { projections: chain({ ...retained, factor: 2 }).slice(0, 1) })).close();
+      await using store = await open({}, { projections: chain({ ...source, factor: 2 }, retained), readOnly });
+      expect(store.read(sumIn)).toMatchObject({ qty: 120 + 122 });
+    });
+  });
+
   it.each([{ factor: 2 }, { version: 2 }])('the plan of %j says what a rollback needs', async (change) => {
     await begin();
     const plan = (release: StockRelease) => planRelease(optionsOf({ from: 'retained', ...release }, {}));

@@ -212,9 +212,13 @@ describe.each([avro, json])('a folder with rows as $name', (codec) => {
     snapshots.push(await next.saveSnapshot());
     await next.erase({ table: 'documents', key: 1 }, { fields: { text: 'erased' } });
     await log().updateBackup(backup);
-    for (const folder of [dir, backup]) {
+    // The backup lacks the older snapshots, which the store has deleted.
+    for (const [folder, kept] of [
+      [dir, snapshots],
+      [backup, snapshots.slice(-2)],
+    ] as const) {
       const bases = segmentsIn(folder).map((path) => Number(/log-(\d+)\.avro/.exec(path)![1]));
-      expect(bases).toEqual(expect.arrayContaining(snapshots.map((offset) => offset + 1)));
+      expect(bases).toEqual(expect.arrayContaining(kept.map((offset) => offset + 1)));
     }
   });
 
