@@ -70,7 +70,7 @@ export interface NodeStatus {
     /** What delays or prevents the deploy, in words that may change. */
     readonly problem?: string;
   };
-  /** Present while projections of the leader's release are yet to be built. */
+  /** Present while projections of the leader's release are yet to be built, or to be verified by this node. */
   readonly rebuilds?: readonly NodeRebuild[];
   readonly appliedIndex: number;
   /** The members, as last reported by the leader. */

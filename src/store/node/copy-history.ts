@@ -29,16 +29,7 @@ export async function copyHistory({ source, stage, end, head }: HistoryCopy): Pr
   const first = continues ? head + 1 : floor;
   const staged = await stage(end.lineage, continues ? undefined : floor);
   try {
-    // As in the source, the batch after each snapshot begins a segment.
-    let next = first;
-    for (const last of [
-      ...snapshots.filter((offset) => offset >= first && offset < end.offset).reverse(),
-      end.offset,
-    ]) {
-      await copyEntries(source, staged, next, last);
-      staged.endSegment?.(last);
-      next = last + 1;
-    }
+    await copyEntries(source, staged, { first, to: end.offset, snapshots });
     const oldest = continues ? first : first - 1;
     let hasState = continues || floor === 1;
     for (const offset of snapshots)
@@ -52,15 +43,23 @@ export async function copyHistory({ source, stage, end, head }: HistoryCopy): Pr
   }
 }
 
-async function copyEntries(source: HistorySource, staged: StagedHistory, first: number, to: number): Promise<void> {
+/** As in the source, the batch after each snapshot begins a segment. */
+async function copyEntries(
+  source: HistorySource,
+  staged: StagedHistory,
+  { first, to, snapshots }: { readonly first: number; readonly to: number; readonly snapshots: readonly number[] },
+): Promise<void> {
+  const ends = new Set(snapshots);
   for (let from = first; from <= to;) {
     const { schema, bodies } = decodePage(await readWhole(source, { from, to }));
     let start = 0;
     let bytes = 0;
     for (const [i, { length }] of bodies.entries()) {
       bytes += length;
-      if (bytes < GROUP_BYTES && i < bodies.length - 1) continue;
+      const isEnd = ends.has(from + i);
+      if (bytes < GROUP_BYTES && i < bodies.length - 1 && !isEnd) continue;
       await staged.append(bodies.slice(start, i + 1), schema);
+      if (isEnd) staged.endSegment?.(from + i);
       start = i + 1;
       bytes = 0;
     }

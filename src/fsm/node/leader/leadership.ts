@@ -15,6 +15,7 @@ import {
 } from '../../../core/facade.js';
 import type { HistorySource, ReplicatedStore } from '../../../store/facade.js';
 import { renewLineage } from '../history/replace-history.js';
+import { rebuildsOf } from '../member/node-rebuilds.js';
 import type { NodeHost } from '../node-host.js';
 import { refused, wasNotRun } from '../refusals.js';
 import { encodeMessage, type Claim, type HistoryEnd } from '../replication/messages.js';
@@ -122,16 +123,11 @@ export class Leadership {
 
   clusterStatus(): Pick<NodeStatus, 'members' | 'activation' | 'rebuilds'> {
     const activation = this.#activation();
-    const rebuilds = this.#host.store?.parts.rebuilds.stats().map(({ projection, state, progress, lastError }) => ({
-      projection,
-      state,
-      progress,
-      ...(lastError && { problem: lastError.message }),
-    }));
+    const rebuilds = rebuildsOf(this.#host);
     return {
       members: this.members.statuses(),
       ...(activation && { activation }),
-      ...(rebuilds !== undefined && rebuilds.length > 0 && { rebuilds }),
+      ...(rebuilds && { rebuilds }),
     };
   }
 

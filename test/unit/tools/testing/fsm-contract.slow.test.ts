@@ -296,7 +296,7 @@ describe('the contract fails if', () => {
   });
 
   it('invalid bytes make it throw unexpected errors', async () => {
-    const markedFormats = [7, 8];
+    const markedFormats = [10, 11];
     const strict = () =>
       withMethods(create(), (inner) => ({
         apply: (entry) => {

@@ -77,6 +77,7 @@ describe('during an online rebuild, a node', () => {
     expect(seen).toEqual([]);
     release();
     expect((await Promise.all(calls)).map(({ value }) => value)).toEqual([302, 302, 302]);
+    await node.waitForRebuilds();
     expect([seen, await states()]).toEqual([[302], 1]);
   });
 

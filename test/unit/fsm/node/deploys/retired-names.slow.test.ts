@@ -122,5 +122,8 @@ it('does not repair a projection without a retired field of an event', async () 
   const second = { ...folding({ Joined: Member.omit({ mail: true }) }), retired: ['Joined.mail'] };
   const node = await open('n1', { ...second, release: 2 });
   await expect(released(node)).rejects.toThrow('the retired values of Joined.mail');
-  expect(await node.read((db) => (db as unknown as Tx)['members']!.get('ada'))).toEqual(ada);
+  const adaIn = (db: unknown) => (db as Tx)['members']!.get('ada');
+  await expect(node.read(adaIn, { timeoutMs: 1000 })).rejects.toThrow('the retired values of Joined.mail');
+  await node.close();
+  expect(await (await open('n1', first)).read(adaIn)).toEqual(ada);
 });

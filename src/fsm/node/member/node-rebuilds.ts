@@ -1,0 +1,14 @@
+import type { NodeHost } from '../node-host.js';
+import type { NodeStatus } from '../status-types.js';
+
+/** The projections that a node cannot read yet; undefined if there is none. */
+export function rebuildsOf({ store }: Pick<NodeHost, 'store'>): NodeStatus['rebuilds'] {
+  const all = store?.parts.rebuilds.stats() ?? [];
+  if (all.length === 0) return undefined;
+  return all.map(({ projection, state, progress, lastError }) => ({
+    projection,
+    state,
+    progress,
+    ...(lastError && { problem: lastError.message }),
+  }));
+}
