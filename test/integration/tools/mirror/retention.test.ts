@@ -1,3 +1,4 @@
+import { globSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { describe, expect, it } from 'vitest';
@@ -94,6 +95,8 @@ describe.each(['PostgreSQL', 'SQLite'])('a mirror in %s, as the log drops batche
     before.compact(2);
     await site.once(before, ALL);
     await before.close();
+    // Without this record, as in a backup from before the deletion, the first batch is readable.
+    for (const file of globSync(join(dir, `again-${kind}`, 'floor-*'))) rmSync(file);
     await using store = await open();
     await site.once(store, ALL);
     expect(await site.sql('select _offset from "Paid"')).toEqual(['1', '2']);
