@@ -298,7 +298,7 @@ describe.each(['a folder', 'a shared log'])('on %s without its first batches', (
     });
     const peakIn = (db: object) => tableIn(db, 'peak').get('a');
     await using corrected = await open({}, { projections: [levels] });
-    await using inBackground = await corrected.project(peak as never);
+    using inBackground = await corrected.project(peak);
     expect(inBackground.read(peakIn)).toMatchObject({ qty: 10_011 });
     await corrected.close();
     for (let left = 2; left > 0; left--) {
