@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
 import { deployedCodeVersion } from 'memoir/server/node';
@@ -16,11 +17,13 @@ const MACHINE_VARIABLES = [
  * stays the same, a restart does not compute the projections again. Call this after you have loaded all settings.
  */
 export function withCodeVersion<C extends Config>(config: C): C {
-  if (config.mode === 'development') return config;
+  const project = join(import.meta.dirname, '..');
+  // A bundle can lie anywhere, so the folder above it need not be the project. Give it a `codeVersion` of your own.
+  if (config.mode === 'development' || !existsSync(join(project, 'package.json'))) return config;
   const ownPaths = ['.env', 'data', 'tls'].map((name) => join(import.meta.dirname, name));
   const folders = [config.dir, process.env['DEPLOY_DIR'], process.env['TLS_DIR']].filter((path) => path !== undefined);
   const codeVersion = deployedCodeVersion({
-    project: join(import.meta.dirname, '..'),
+    project,
     // Add any other folder in the project to which the server writes, such as one for uploads.
     ignorePaths: [...ownPaths, ...folders.map((path) => resolve(path))],
     ignoreVariables: MACHINE_VARIABLES,
