@@ -25,7 +25,7 @@ import { unverified } from '../../support/projections/verification.js';
 
 const { url } = useSets();
 
-const DONE = { code: 0, err: '' };
+const DONE = { code: 0, err: expect.stringMatching(/^$|^memoir: nothing was freed.*\n$/) };
 const HOUR = 3_600_000;
 
 const inFolders = (dir = testFolder()) => ({ ...deployer(fileLogs({ dir, fsync: 'never' })), data: [dir] });

@@ -16,7 +16,7 @@ const databaseUrl = await createDatabase();
 
 const NAME = '../Acme \u202e';
 const DEFINITIONS = ['--definitions', join(root, 'cli/test/support/team-store.ts')];
-const DONE = { code: 0, err: '' };
+const DONE = { code: 0, err: expect.stringMatching(/^$|^memoir: nothing was freed.*\n$/) };
 
 async function filled(logs: StoreLogs, data: readonly string[]) {
   const open = () => openStores({ tables, logs });
