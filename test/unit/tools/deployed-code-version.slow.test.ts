@@ -134,6 +134,8 @@ it("is the same on all nodes of the starter's cluster, and changes with their co
     for (const folder of Object.values(folders)) rmSync(pathOf(folder), { recursive: true });
     return found;
   };
+  expect(ofNode(1)).toBe('undefined');
+  write('app/package.json', '{}');
   expect(ofNode(2)).toBe(ofNode(1));
   expect(ofNode(1, { APP_ENV: 'staging' })).not.toBe(ofNode(1));
 });
