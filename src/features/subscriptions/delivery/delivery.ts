@@ -369,7 +369,8 @@ export class Delivery {
     if (!parts.rebuilds.isUnderWay(error.projection!))
       reports.stuck(`waits until it can load a table: ${error.message}`);
     term.stepDown();
-    yield emitter.nextChange();
+    const verified = parts.rebuilds.afterVerifying(error.projection!);
+    yield verified === undefined ? emitter.nextChange() : Promise.race([emitter.nextChange(), verified]);
   }
 
   /** Waits until all messages are acknowledged. Returns false if the store was restored meanwhile. */
