@@ -98,6 +98,16 @@ describe.each(['a folder', 'a shared log'])('on %s without its first batches', (
     if (kind === 'a shared log') log = () => sharedLog(() => Promise.resolve(medium.open()), { name: 'stock' });
   });
 
+  it('opens while the deleted batches are still stored, because no snapshot follows them', async () => {
+    await using first = await open({}, { keep: { batches: 1 } });
+    for (const qty of [100, 10]) await receive(first, qty);
+    first.compact((await receive(first, 1)).offset);
+    await receive(first, 1000);
+    await first.close();
+    await using store = await open();
+    expect([store.retainedFrom, levelIn(store)]).toEqual([first.retainedFrom, 1111]);
+  });
+
   describe.each([false, true])('a projection (pipeline: %s)', (isPipeline) => {
     beforeEach(() => begin({ isPipeline }));
 
@@ -400,7 +410,7 @@ describe.each(['a folder', 'a shared log'])('on %s without its first batches', (
   });
 });
 
-it('a changed fold is found after an erasure, and a build folds the batches before an erasure that has spared its rows', async () => {
+it('finds a changed fold after an erasure, and builds across an erasure that has spared its rows', async () => {
   await begin();
   await using store = await open();
   await store.transact((tx) => tx.notes.put({ id: 'ada@example.org', text: '' }));
