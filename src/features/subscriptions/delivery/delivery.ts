@@ -363,13 +363,13 @@ export class Delivery {
   }
 
   /** Pauses while a projection is stale. That is no cause for a warning during a healthy online build. */
-  *#waitForProjection(error: MemoirError): Steps<void> {
+  *#waitForProjection(refusal: MemoirError): Steps<void> {
     const { parts, term, emitter, reports } = this.#parts;
     parts.streams.checkOpen();
-    if (!parts.rebuilds.isUnderWay(error.projection!))
-      reports.stuck(`waits until it can load a table: ${error.message}`);
+    if (!parts.rebuilds.isUnderWay(refusal.projection!))
+      reports.stuck(`waits until it can load a table: ${refusal.message}`);
     term.stepDown();
-    const verified = parts.rebuilds.afterVerifying(error.projection!);
+    const verified = parts.rebuilds.afterVerifying(refusal.projection!);
     yield verified === undefined ? emitter.nextChange() : Promise.race([emitter.nextChange(), verified]);
   }
 
