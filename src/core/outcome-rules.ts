@@ -9,6 +9,11 @@ export interface OutcomeRules {
    * memoir 0.13, and 2 for those of 0.14. src/log/format/format.md lists what versions 2 and 3 change.
    */
   readonly version: number;
+  /**
+   * The option `mode` of a machine, for its entries before version 3. No entry records it. From version 3 on it is
+   * undefined, and every check is on.
+   */
+  readonly mode: 'development' | 'production' | undefined;
   /** Stored rows are frozen at any depth. */
   readonly freezeRows: boolean;
   /** The setters of the Dates in stored rows, keys, events and `meta` throw. */
@@ -26,6 +31,7 @@ export interface OutcomeRules {
 /** The rules of every store, except that of a state machine while it applies older entries. */
 export const CURRENT_RULES: OutcomeRules = {
   version: 3,
+  mode: undefined,
   freezeRows: true,
   readOnlyDates: true,
   updateCopy: 'deep',
@@ -33,6 +39,3 @@ export const CURRENT_RULES: OutcomeRules = {
   requireStableRows: true,
   requireFreshProjections: true,
 };
-
-/** The rules of the entries that memoir 0.13 has written. */
-export const RULES_OF_VERSION_1: OutcomeRules = { ...CURRENT_RULES, version: 1 };

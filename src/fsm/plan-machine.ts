@@ -57,7 +57,7 @@ export function planMachine(options: AnyFsmOptions, hosting?: Hosting): MachineP
   const { effects, skipBackfill, previous, rebuild: _, record: _r, onInvalid: _o, contiguous: _c, ...rest } = options;
   const isActive = hosting?.release !== undefined;
   const development = options.mode !== 'production';
-  const unrecorded = { ...checkPreviousOptions(previous), development };
+  const unrecorded = { ...checkPreviousOptions(previous), mode: options.mode ?? 'development' };
   let now = 0;
   let attached: MachineSetup | undefined;
   const rules = hosting?.release?.rules ?? { ...CURRENT_RULES };

@@ -29,6 +29,7 @@ export { refuseDropAll } from '../features/encoding/encoding-feature.js';
 export {
   hasOldRules,
   oldRules,
+  switchedRules,
   withOldRules,
   type PreviousOptions,
 } from '../features/state-machines/recorded-rules.js';

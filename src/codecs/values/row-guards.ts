@@ -5,6 +5,8 @@ import { lockDates } from './read-only-dates.js';
 export interface RowGuards {
   /** The version of the outcome rules. In version 0, programs get the stored bytes themselves. */
   readonly version: number;
+  /** Set only for the entries of a machine before version 3. */
+  readonly mode?: 'development' | 'production' | undefined;
   readonly freezeRows: boolean;
   readonly readOnlyDates: boolean;
 }

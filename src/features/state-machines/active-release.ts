@@ -9,7 +9,6 @@ import { definitionDigest, digestOf } from '../../codecs/schema-history/digests.
 import { systemTable } from '../../codecs/schema/table-roles.js';
 import { shapeOf } from '../../codecs/shapes/shape-from-codec.js';
 import type { Codec } from '../../codecs/values/codec.js';
-import { RULES_OF_VERSION_1 } from '../../core/outcome-rules.js';
 import type { Digests } from '../../log/system-catalog/active-release.js';
 import type { ProjectionSettings } from '../../projections/projections-feature.js';
 import type { EffectParts } from '../effects/effects-feature.js';
@@ -48,7 +47,7 @@ export function digestsOf(
   const schema = currentSchema(settings);
   const described = new Map<string, unknown>([
     ['option.idWindow', settings.idWindow],
-    [RULES_DIGEST, RULES_OF_VERSION_1.version],
+    [RULES_DIGEST, 1], // no release has recorded a later version
   ]);
   if (settings.streamPrefixes !== undefined) described.set('option.streamsAsState', true);
   if (settings.projectionPast !== 'recorded') described.set('option.projectionPast', settings.projectionPast);

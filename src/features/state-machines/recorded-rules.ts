@@ -1,7 +1,7 @@
 // Reads the outcome rules of stored entries. A release of a node records them among its digests. A machine without a
 // release records only the version to which it has switched.
 
-import { CURRENT_RULES, type OutcomeRules, RULES_OF_VERSION_1 } from '../../core/outcome-rules.js';
+import { CURRENT_RULES, type OutcomeRules } from '../../core/outcome-rules.js';
 import { activeReleaseIn, type Digests } from '../../log/system-catalog/active-release.js';
 import { rulesVersionIn } from '../../log/system-catalog/rules.js';
 import type { Sequences } from '../../log/system-catalog/sequences.js';
@@ -14,9 +14,9 @@ export interface PreviousOptions {
   readonly freezeRows?: boolean | undefined;
 }
 
-/** What decides the rules of version 0, besides the record. */
+/** What decides the rules before version 3, besides the record. */
 export interface UnrecordedRules extends PreviousOptions {
-  readonly development: boolean;
+  readonly mode: NonNullable<OutcomeRules['mode']>;
 }
 
 /** The name of the digest of `OutcomeRules.version`. A release with rules of version 0 lacks it. */
@@ -42,7 +42,8 @@ export function oldRules(digests: Digests, unrecorded: UnrecordedRules): Outcome
   const has = (name: (typeof OPTION_DIGESTS)[number]): boolean => name in digests;
   return {
     version: 0,
-    freezeRows: unrecorded.development || (unrecorded.freezeRows ?? has('option.edition')),
+    mode: unrecorded.mode,
+    freezeRows: unrecorded.mode === 'development' || (unrecorded.freezeRows ?? has('option.edition')),
     readOnlyDates: has('option.readOnlyDates'),
     updateCopy: has('option.updateCopy') ? 'shallow' : 'deep',
     undefinedInPatch: has('option.undefinedInPatch') ? 'refuse' : 'clear',
@@ -54,14 +55,14 @@ export function oldRules(digests: Digests, unrecorded: UnrecordedRules): Outcome
 /** The rules of the entries that follow a state. */
 export function rulesIn(sequences: Sequences, unrecorded: UnrecordedRules): OutcomeRules {
   const { number, digests } = activeReleaseIn(sequences);
-  if (number > 0) return hasOldRules(digests) ? oldRules(digests, unrecorded) : RULES_OF_VERSION_1;
-  if (rulesVersionIn(sequences) > 0) return switchedRules(rulesVersionIn(sequences));
+  if (number > 0) return hasOldRules(digests) ? oldRules(digests, unrecorded) : switchedRules(1, unrecorded);
+  if (rulesVersionIn(sequences) > 0) return switchedRules(rulesVersionIn(sequences), unrecorded);
   return { ...oldRules({}, unrecorded), updateCopy: unrecorded.updateCopy ?? 'deep' };
 }
 
 /** The rules of a version above 0. */
-export function switchedRules(version: number): OutcomeRules {
-  return { ...CURRENT_RULES, version };
+export function switchedRules(version: number, { mode }: UnrecordedRules): OutcomeRules {
+  return { ...CURRENT_RULES, version, mode: version < 3 ? mode : undefined };
 }
 
 /** Replaces the digests of a release's rules by those of a record with rules of version 0. */

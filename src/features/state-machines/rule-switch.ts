@@ -61,7 +61,7 @@ export class RuleSwitch {
     if (mark > this.#version && !isOfOperator && !this.#isBlank) return false;
     this.#version = Math.max(this.#version, mark, isSwitch ? 1 : 0);
     if (this.#version === settings.rules.version) return true;
-    if (this.#version > 0) this.#switchTo(switchedRules(this.#version));
+    if (this.#version > 0) this.#switchTo(switchedRules(this.#version, this.#unrecorded));
     else this.#use(rulesIn(metadata.settings, this.#unrecorded));
     return true;
   }
