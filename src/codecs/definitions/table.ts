@@ -9,6 +9,7 @@ import type { StandardSchema } from '../standard-schema/standard-schema.js';
 import type { Schema } from '../standard-schema/standard-types.js';
 import { isCodec, isObject, type Codec, allowsUndefined } from '../values/codec.js';
 import { withMemberShapes } from '../values/refined-intersections.js';
+import type { BuildRow } from '../values/row-builder.js';
 import { normalizerOf, type Normalize } from '../values/validate-and-copy.js';
 import { checkIndex, PRIMARY } from './check-index.js';
 import { checkQuota } from './check-quota.js';
@@ -35,6 +36,8 @@ export interface TableDefinition extends TableConstraints {
   readonly normalize: Normalize;
   /** Validates and copies a row for a write. The same as `normalize`, unless a Standard Schema has to run. */
   readonly validate: Normalize;
+  /** Does the work of `validate` and of the rest of a write in one pass, for the rows that it accepts. */
+  readonly build?: BuildRow | undefined;
   /** Throws if a write at the time `now` must not set this expiry time. Set only by a store that enforces `expires`. */
   readonly checkExpiry?: ((before: Row | undefined, row: Row, now: number) => void) | undefined;
   /** Undefined for an io-ts codec. */

@@ -4,11 +4,13 @@ import { isPlainObject } from './plain-data.js';
 import { limitedTo } from './input-limits.js';
 import type { SizeLimit, TraversalLimits } from './traversal-limits.js';
 
+type Fields = Readonly<Record<string, unknown>>;
+
 /** A search tracks visited objects only after this many. Most rows have fewer, and so need no `Set`. */
 const UNREMEMBERED = 16;
 
-/** Finds a getter (ECMAScript 20.1.3.9.3). On arrays, it is six times as fast as `getOwnPropertyDescriptor`. */
-const lookupGetter = Reflect.get(Object.prototype, '__lookupGetter__') as (this: object, index: number) => unknown;
+/** Finds a getter (ECMAScript 20.1.3.9.3). It is two to six times as fast as `getOwnPropertyDescriptor`. */
+const lookupGetter = Reflect.get(Object.prototype, '__lookupGetter__') as (this: object, key: PropertyKey) => unknown;
 
 /** The state of one search. */
 interface Search {
@@ -22,12 +24,14 @@ interface Search {
 /**
  * Rejects what a copy could miss: accessors at any depth, because a getter may return something else the next time, and
  * properties named by symbols.
+ *
+ * @param stored a stored row. The fields that `value` shares with it are not searched
  */
-export function refuseHiddenData(value: unknown, code: ErrorCode, sizeLimit?: SizeLimit): void {
-  visit(value, { code, limits: limitedTo(sizeLimit, code), count: 0, visited: undefined });
+export function refuseHiddenData(value: unknown, code: ErrorCode, sizeLimit?: SizeLimit, stored?: Fields): void {
+  visit(value, { code, limits: limitedTo(sizeLimit, code), count: 0, visited: undefined }, stored);
 }
 
-function visit(value: unknown, search: Search): void {
+function visit(value: unknown, search: Search, stored?: Fields): void {
   if (typeof value !== 'object' || value === null) return;
   const isArray = Array.isArray(value);
   if (!(isArray || isPlainObject(value)) || isRepeated(value, search)) return;
@@ -37,7 +41,7 @@ function visit(value: unknown, search: Search): void {
     throw atPath(error, String(symbols[0]), search.code);
   }
   if (isArray) visitElements(value, search);
-  else visitProperties(value, search);
+  else visitProperties(value, search, stored);
 }
 
 function isRepeated(value: object, search: Search): boolean {
@@ -64,14 +68,16 @@ function visitElements(list: readonly unknown[], search: Search): void {
   if (i < list.length || Object.getOwnPropertyNames(list).length > list.length + 1) visitProperties(list, search);
 }
 
-function visitProperties(value: object, search: Search): void {
+function visitProperties(value: object, search: Search, stored?: Fields): void {
   const names = Object.getOwnPropertyNames(value);
   search.limits.countItems(names.length);
   for (const name of names) {
     try {
-      const property = Object.getOwnPropertyDescriptor(value, name);
-      if (property !== undefined && !('value' in property)) throw accessorError(search);
-      visit(property?.value, search);
+      if (lookupGetter.call(value, name) !== undefined) throw accessorError(search);
+      const item = (value as Fields)[name];
+      if (item === undefined && Object.getOwnPropertyDescriptor(value, name)?.set !== undefined)
+        throw accessorError(search);
+      if (typeof item === 'object' && item !== stored?.[name]) visit(item, search);
     } catch (error) {
       throw atPath(error, name, search.code);
     }

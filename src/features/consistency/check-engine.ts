@@ -39,6 +39,7 @@ function checkRows(table: TableState): void {
     if (row === undefined) continue;
     live++;
     if (rowSize.isMeasured) bytes += rowSize.of(row);
+    assert(table.checkedSize(slot) === 0 || table.checkedSize(slot) === rowSize.of(row), 'a row has its checked size');
     assert(table.slotOf(table.keyOf(row)) === slot, 'the hash table finds every row');
   }
   assert(live === table.rowCountAt(Infinity), 'the row count is correct');

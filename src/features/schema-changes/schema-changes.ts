@@ -3,7 +3,7 @@ import { checkTableName } from '../../codecs/definitions/check-table-name.js';
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { Table } from '../../codecs/definitions/table-types.js';
 import { compileAddedIndex } from '../../codecs/definitions/table.js';
-import { withCompiledZod } from '../../codecs/standard-schema/compiled-zod/compile-zod.js';
+import { withGeneratedWrites } from '../../codecs/definitions/generated-writes.js';
 import type { Abort } from '../../platform/async/abort.js';
 import { checkOptions, invalidDefinition, MemoirError, show } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
@@ -118,7 +118,7 @@ export class SchemaChanges {
     if (engine.tables.has(name))
       throw invalidDefinition(`tables.${name}`, 'the store already has this table: choose another name');
     const linked = linker.link(name, table);
-    const definition = withMeasuredRows(withExpiryIndex(name, withCompiledZod(linked.definition)), limits);
+    const definition = withMeasuredRows(withExpiryIndex(name, withGeneratedWrites(linked.definition)), limits);
     const added = new Map([[name, definition]]);
     const expiring = [...expiringNames(definitionsOf(engine)), ...expiringNames(added)];
     checkExpiringTables(expiring, [...linker.references.all, ...linked.references]);

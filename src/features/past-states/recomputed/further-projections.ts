@@ -1,4 +1,4 @@
-import { withCompiledZod } from '../../../codecs/standard-schema/compiled-zod/compile-zod.js';
+import { withGeneratedWrites } from '../../../codecs/definitions/generated-writes.js';
 import { definitionsOf } from '../../../engine/tables/engine-definitions.js';
 import { Engine } from '../../../engine/tables/engine.js';
 import type { ViewFacade } from '../../../engine/views/view.js';
@@ -36,7 +36,7 @@ export function furtherProjections(parts: ProjectionParts, given: unknown = []):
 
 function prepare(definition: ProjectionDefinition): ProjectionDefinition {
   if (!prepared.has(definition)) {
-    const tables = new Map(Array.from(definition.tables, ([name, table]) => [name, withCompiledZod(table)]));
+    const tables = new Map(Array.from(definition.tables, ([name, table]) => [name, withGeneratedWrites(table)]));
     prepared.set(definition, { ...withScope(definition, 'batch'), tables });
   }
   return prepared.get(definition)!;

@@ -5,9 +5,10 @@ import * as newest from 'zod';
 import * as oldest from 'zod-4.0';
 
 import { createStore as createCoreStore } from '../../../../src/entries/core.js';
-import { createStore, MemoirError, table } from '../../../../src/entries/index.js';
+import { createStore, table } from '../../../../src/entries/index.js';
 import { generate } from '../../../../src/platform/runtime/generated-code.js';
 import { RandomZodSchemas, type Zod } from '../../../support/codecs/random-zod-schemas.js';
+import { outcomeOf } from '../../../support/codecs/write-outcomes.js';
 import { TestRandom } from '../../../support/random/test-random.js';
 import { runs } from '../../../support/setup/runs.js';
 
@@ -15,24 +16,6 @@ const WRITES = 40;
 
 interface Row {
   readonly id: number;
-}
-
-/** Text that also shows the order of keys, −0, undefined properties and classes. */
-function describeValue(value: unknown): string {
-  if (Object.is(value, -0)) return '-0';
-  if (typeof value !== 'object' || value === null) return `${typeof value} ${String(value)}`;
-  const parts = value instanceof Date ? [value.getTime()] : Object.entries(value).flat().map(describeValue);
-  return `${(Object.getPrototypeOf(value) as object).constructor.name}(${parts.join(', ')})`;
-}
-
-function outcomeOf(run: () => unknown): string {
-  try {
-    return describeValue(run());
-  } catch (error) {
-    if (!(error instanceof MemoirError)) throw error;
-    const issues = Array.isArray(error.cause) ? error.cause.length : 0;
-    return `${error.code} at ${error.path} with ${issues} issues: ${error.message}`;
-  }
 }
 
 /** Defines a random table and writes random rows. `withoutZod` counts the accepted writes that did not run Zod. */
