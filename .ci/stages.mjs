@@ -358,10 +358,11 @@ export const NIGHTLY = {
   },
   benchmarks: {
     about: 'a short run of each benchmark and of the soak test, and the linters of the other Go modules',
-    needs: ['use_go'],
+    needs: ['use_go', 'debian valgrind'],
     steps: [
       'smoke_bench soak',
       'smoke_bench sizes',
+      'smoke_bench instructions',
       `for module in $(git ls-files '*/go.mod' ':!raftd'); do check_go "$(dirname "$module")"; done`,
       'smoke_bench',
       'smoke_bench peers --lockstep',
