@@ -119,7 +119,6 @@ export interface RememberedId {
 export function createBatch(parts: BatchParts): { -readonly [N in keyof AnyBatch]: AnyBatch[N] } {
   const { offset, at, id, hasGeneratedId, meta, changes, events, sequences } = parts;
   const batch: ReturnType<typeof createBatch> = { offset, at, id, meta, changes, events };
-  // No spread: V8 makes a new hidden class each time a field is added to a copy of an object (Node 20).
   if (hasGeneratedId === true) batch.hasGeneratedId = true;
   if (sequences !== undefined) batch.sequences = sequences;
   if (parts.isFiltered === true) batch.isFiltered = true;

@@ -20,7 +20,7 @@ export function hash128(bytes: Uint8Array, seed = 0): Uint8Array {
  * Hashes the first `length` bytes into four words, which are overwritten. So are the next `BLOCK_BYTES` bytes: the last
  * block is filled with zeros.
  *
- * The four lanes are variables, not an array: this is four times as fast (Node 20), and it runs for every row of a
+ * The four lanes are variables, not an array: this is four times as fast (Node 26), and it runs for every row of a
  * snapshot.
  */
 export function hash128Into(bytes: DataView, length: number, words: Uint32Array, seed = 0): void {

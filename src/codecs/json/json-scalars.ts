@@ -5,7 +5,7 @@ import { numberToJson, stringToJson } from '../values/plain-json.js';
 // Writes JSON strings and numbers byte by byte. For short values, a loop is faster than `encodeInto`, regular
 // expressions or concatenation.
 
-/** Strings up to this length are encoded in a loop; measured on Node 20. */
+/** Strings up to this length are encoded in a loop; measured on Node 26. */
 const SHORT = 128;
 
 export const QUOTE = 0x22;

@@ -117,7 +117,7 @@ function copyArray(value: readonly unknown[], code: ErrorCode, limits: Traversal
 function copyFields(value: object, code: ErrorCode, limits: TraversalLimits): Record<string, unknown> {
   if (!isPlainObject(value)) throw new ValueError(code, 'is an instance of a class; use a plain object');
   const copy: Record<string, unknown> = {};
-  // Both calls together take less time than `Reflect.ownKeys` (Node 20).
+  // Both calls together take less time than `Reflect.ownKeys` (Node 26).
   const [symbol] = Object.getOwnPropertySymbols(value);
   if (symbol !== undefined)
     throw atPath(new ValueError(code, 'is named by a symbol, which is not data'), String(symbol), code);

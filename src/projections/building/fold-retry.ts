@@ -92,7 +92,7 @@ export function* retry(
   return error;
 }
 
-/** Copies a batch with other changes. It lists the fields, because a spread is slower than most folds (Node 20). */
+/** Copies what a fold needs of a batch, with other changes. */
 export function withChanges({ offset, at, id, meta, events }: AnyBatch, changes: AnyBatch['changes']): AnyBatch {
   return { offset, at, id, meta, changes, events };
 }

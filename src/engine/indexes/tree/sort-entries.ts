@@ -137,7 +137,7 @@ class Sort {
   }
 
   // Each loop is a separate method: V8 compiles a long loop while it runs, and repeatedly discards that code if the
-  // statements after it had never run (seen on Node 20).
+  // statements after it had never run (seen on Node 26).
 
   #readKeys(word: number, from: number, to: number): void {
     const entries = this.#entries;
