@@ -251,7 +251,7 @@ describe('the simulation', () => {
       }
     }
     const crashes = crashAtEachCall('resets', {}, true, () => new FaultyDisk(), SHARE);
-    await expect(crashes).rejects.toThrow(/lost|missing|cannot be opened/);
+    await expect(crashes).rejects.toThrow(/lost|missing|too many entries were compacted|cannot be opened/);
   });
 
   it('detects a log that renames a file before syncing it', async () => {
