@@ -142,7 +142,9 @@ export class Transactions {
     if (committed === undefined) return expectTrue('a transaction fails', draft.mayFailWith.includes(code), outcome);
     expectMatch('the result of a transaction', committed.result, result);
     if (!isAppended) {
-      const lost = [...difference(draft.found, draft.state), ...draft.events];
+      // A body that writes an expired row again as it was leaves the stored state unchanged.
+      const isUnchanged = difference(model.last.state, draft.state).length === 0;
+      const lost = [...(isUnchanged ? [] : difference(draft.found, draft.state)), ...draft.events];
       return expectTrue('a transaction appends nothing', lost.length === 0, lost);
     }
     const batch = this.appended.get(committed.offset)!;
