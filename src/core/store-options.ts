@@ -14,17 +14,18 @@ export interface CoreOptions<S extends Tables> extends Partial<Limits> {
   readonly tables: S;
   /**
    * How much history the store keeps in memory. Default: `'all'` in `createStore` and forks; otherwise the last 100,000
-   * batches, or fewer after a restart or to fit the heap.
+   * batches, or fewer after a restart or to fit a memory budget.
    *
    * Without this option, a store in a folder opens with at most 4,096 batches in memory.
    *
    * A store in memory has the only copy of its batches. When the heap is nearly full, it warns, and then refuses writes
    * with `HistoryFull`.
    *
-   * The default windows of stored logs, state machines and replicas share a budget in bytes. On a folder, the window
-   * shrinks to a sixteenth of the heap's limit, and older batches are read from the disk. Others shrink when the heap
-   * is nearly full, with the warning `WindowReduced`. Older batches then leave the `undoStacks`, and only a stored log
-   * can read them, asynchronously. A reduced window grows again while half of the heap is free.
+   * The default windows of stored logs, state machines and replicas share a budget in bytes. The windows of all
+   * folders together take about 32 MiB, or a sixteenth of the heap's limit if that is less, and older batches are read
+   * from the disk. Other windows shrink when the heap is nearly full, with the warning `WindowReduced`. Older batches
+   * then leave the `undoStacks`, and only a stored log can read them, asynchronously. A reduced window grows again
+   * while half of the heap is free.
    *
    * The budget does not change what a log retains, what a reader holds, or how long ids are remembered. It does not
    * apply if you set `keep`, or to a bare machine with event streams outside `streamsAsState`.

@@ -160,7 +160,7 @@ export function knownHeapLimit(): number | undefined {
   return isBun() || v8HeapLimit() !== undefined ? readHeapLimits().heap : undefined;
 }
 
-/** The share of the heap limit for all default windows combined, and for each queue if the heap is nearly full. */
+/** The largest share of the heap limit for the budget of default windows, and for each queue in a nearly full heap. */
 export const HEAP_SHARE = 1 / 16;
 
 /** The share of the heap that an optional copy of tables leaves free, so that no window must shrink because of it. */

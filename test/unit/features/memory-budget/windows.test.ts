@@ -1,12 +1,13 @@
 import { join } from 'node:path';
 
 import * as t from 'io-ts';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 
 import { commandOn } from '../../../../src/entries/commands.js';
 import { createFsm } from '../../../../src/entries/fsm.js';
 import { createStore, openReplica, openStore, undoStacks } from '../../../../src/entries/index.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
+import { heap as processHeap } from '../../../../src/platform/runtime/heap.js';
 import { collectWarnings } from '../../../support/assertions/warnings.js';
 import { suiteFolder } from '../../../support/folders/temporary-folders.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
@@ -29,6 +30,20 @@ describe('the default window on a folder', () => {
     expect((await store.batchOf(first.id!))?.offset).toBe(1);
     expect(undoStacks(store).undoable('ada')).toEqual([1]);
     expect(undoStacks(await store.fork()).undoable('ada')).toEqual([1]);
+  });
+
+  it('shares about 32 MiB with the other folders in a large heap, unless `keep` asks for more', async () => {
+    useSmallHeap();
+    vi.spyOn(processHeap, 'limit', 'get').mockReturnValue(2 ** 34);
+    const options = [{}, {}, { keep: { bytes: 2 ** 26 }, retain: 'all' }];
+    const stores = await Promise.all(options.map((one, i) => openDocs(join(folder, `large-${i}`), one)));
+    for (let id = 0; id < 44; id++)
+      for (const store of stores) await store.transact((tx) => tx.docs.put({ id, body: 'x'.repeat(2 ** 20) }));
+    const [first, second, raised] = stores.map((store) => store.stats().log.batches);
+    expect(first! + second!).toBeGreaterThanOrEqual(30);
+    expect(first! + second!).toBeLessThanOrEqual(36);
+    expect(raised).toBe(44);
+    expect((await stores[0]!.batch(1)).changes).toMatchObject([{ key: 0 }]);
   });
 
   it('is bounded while the store opens', async () => {
