@@ -101,10 +101,10 @@ export function decider<S, C, F extends AnyFact>(definition: Decider<S, C, F>): 
  * The store caches the stream's state, so that the next call reads only the newer events, if all of these conditions
  * hold:
  *
- * - The stream has at least 64 events.
- * - The state takes at most 4 bytes for each event of the stream, and at most 16 MiB, or less in a small heap. For
- *   example, an object with ten numbers is cached from about 80 events on. A state that has an item for each event is
- *   never cached.
+ * - The stream has at least 4 events.
+ * - The state takes at most 1 KiB, which is an object with about 40 numbers. For a stream with more than 256 events,
+ *   the limit is 4 bytes for each event, and at most 16 MiB, or less in a small heap. So a state that has an item for
+ *   each event is cached only while its stream is short.
  * - The state consists of primitives, plain objects, arrays, Maps, Sets, Dates and bytes. Instances of other classes
  *   are not cached, nor are Maps and Sets that Immer has frozen.
  *

@@ -5,6 +5,7 @@ import type { ArchivedStream, EventLocation, StreamScan } from '../../log/histor
 import type { AnyBatch, AnyEvent } from '../../log/batch.js';
 import { lineageChangedError } from '../../log/position.js';
 import type { RetainedLog } from '../../log/history/retained-log.js';
+import { RepeatableRead } from './repeatable-read.js';
 import { streamIndexOf } from './stream-index.js';
 import { oldestNeeded, spanOf, type Span } from './stream-span.js';
 import { withoutRecording } from '../../log/batches/command-record.js';
@@ -100,7 +101,7 @@ export class LoggedStream {
   read(range: StreamRange = {}): Iterable<AnyStreamEvent> {
     const span = spanOf(range, this.head);
     if (span.limit > 0) this.#assertAvailable(oldestNeeded(span));
-    return { [Symbol.iterator]: () => this.#events(span) };
+    return new RepeatableRead(() => this.#events(span));
   }
 
   #assertAvailable(position: number): void {

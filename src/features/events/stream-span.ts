@@ -14,13 +14,17 @@ export interface Span {
 export function spanOf(range: Partial<Span>, head: number, start = 1): Span {
   checkOptions('a stream', range, RANGE_OPTIONS);
   const { from = start, to = head, reverse = false, limit = Infinity } = range;
-  for (const [name, given] of Object.entries({ from, to, limit })) {
-    if (typeof given === 'number' && given >= 0 && (Number.isSafeInteger(given) || given === Infinity)) continue;
-    throw new MemoirError('RangeInvalid', `${name} must be a whole number from 0, got ${show(given)}`);
-  }
+  checkWhole('from', from);
+  checkWhole('to', to);
+  checkWhole('limit', limit);
   if (typeof reverse !== 'boolean')
     throw new MemoirError('RangeInvalid', `reverse must be true or false, got ${show(reverse)}`);
   return { from: Math.max(1, from), to: Math.min(to, head), reverse, limit };
+}
+
+function checkWhole(name: string, given: unknown): void {
+  if (typeof given === 'number' && given >= 0 && (Number.isSafeInteger(given) || given === Infinity)) return;
+  throw new MemoirError('RangeInvalid', `${name} must be a whole number from 0, got ${show(given)}`);
 }
 
 /** The oldest position that reading a span may reach, as far as known in advance. */

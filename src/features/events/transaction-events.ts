@@ -69,7 +69,7 @@ export class TransactionEvents implements BatchEvents {
     const { deciderStates, isOutdated } = this.#context;
     // Entries under rules version 0 keep their outcomes, even if their `evolve` is not pure.
     if (this.#tx.rulesVersion < 1 || isOutdated?.() === true) return undefined;
-    this.#folds ??= new CachedFolds(deciderStates, this.#tx.offset);
+    this.#folds ??= new CachedFolds(deciderStates, this.#tx.offset, this.#tx.rulesVersion);
     return this.#folds;
   }
 

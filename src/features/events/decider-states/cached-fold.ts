@@ -7,21 +7,34 @@
 // - Only `evolve` sees a kept state. `decide` and the caller get a copy.
 // - A state is kept no longer than its newest event is certain: see `Level`.
 
+import { ownText } from '../../../codecs/values/own-text.js';
 import { cloneStored } from '../../../codecs/values/plain-data.js';
 import type { AnyStreamEvent } from '../../../log/events/event-stream-types.js';
 import { LoggedStream } from '../event-stream.js';
 import { StateStream, type AnyStream } from '../stream-state/state-stream.js';
-import type { Entry, Evolver, StateCache } from './state-cache.js';
+import { Entries, type Entry, type Evolver, type StateCache } from './state-cache.js';
 import { copyState, type StateCopy } from './state-copy.js';
 
 /** The estimated memory of an entry, without its state, in bytes. */
 const ENTRY_BYTES = 200;
 
+/** The groups of entries that each decider has in the cache. */
+const GROUPS = { unkept: 0, logged: 1, pending: 2, count: 3 };
+
+interface StreamEntry extends Entry {
+  /** The first position of the stream. A truncated stream counts as a new one. */
+  readonly start: number;
+}
+
 /** Marks a stream whose state could not be kept, until it has `retryAt` events. */
-type Unkept = Entry & { readonly retryAt: number };
+interface Unkept extends StreamEntry {
+  readonly retryAt: number;
+}
 
 /** The state of a stream up to a position. No program has a reference to it. */
-interface KeptState extends Entry {
+interface KeptState extends StreamEntry {
+  /** That of its level, when it was kept. */
+  reverts: number;
   state: unknown;
   /** The same state, from a fold of its own; see `copyState`. */
   twin: unknown;
@@ -46,7 +59,9 @@ export interface FoldedStream {
 interface Level {
   readonly lastOffset: number;
   readonly states: Pick<StateCache, 'get' | 'set' | 'delete'>;
-  readonly prefix: string;
+  readonly group: number;
+  /** The number of reverts so far if a revert makes the states invalid, and otherwise 0. */
+  readonly reverts: number;
 }
 
 export interface Readable {
@@ -65,64 +80,85 @@ export function foldEvents(stream: Readable, by: Evolver, initial: unknown, from
 export class CachedFolds {
   readonly #cache: StateCache;
   readonly #offset: number;
+  readonly #rulesVersion: number;
   /** The states that include events of this transaction. */
-  readonly #own = new Map<string, Entry>();
+  readonly #own = new Entries();
 
   /** @param offset the offset that the transaction's events have */
-  constructor(cache: StateCache, offset: number) {
+  constructor(cache: StateCache, offset: number, rulesVersion: number) {
     this.#cache = cache;
     this.#offset = offset;
+    this.#rulesVersion = rulesVersion;
   }
 
   /** A state is kept while it is small for the number of events. A larger one is tried again when that has doubled. */
   stateOf(source: FoldedStream, by: Evolver): unknown {
     const { stream, start } = source;
+    const { name } = stream;
+    const cache = this.#cache;
     const length = stream.head - start + 1;
-    const bytesMax = this.#cache.stateBytesMax(length);
-    const id = bytesMax === 0 || this.#cache.parts.retained.isErasing ? undefined : this.#cache.idOf(by);
-    // A truncated stream counts as a new one.
-    const name = `${id} ${start} ${stream.name}`;
-    if (id === undefined || length < ((this.#cache.get(name) as Unkept | undefined)?.retryAt ?? 0))
-      return foldEvents(stream, by, by.initialState());
+    const bytesMax = cache.stateBytesMax(length, this.#rulesVersion);
+    const id = bytesMax === 0 || cache.parts.retained.isErasing ? undefined : cache.idOf(by);
+    if (id === undefined) return foldEvents(stream, by, by.initialState());
+    const groups = GROUPS.count * id;
+    const unkept = cache.get(groups + GROUPS.unkept, name) as Unkept | undefined;
+    if (unkept?.start === start && length < unkept.retryAt) return foldEvents(stream, by, by.initialState());
     let base: KeptState | undefined;
     let copy: StateCopy | undefined;
-    for (const { lastOffset, states, prefix } of this.#levels()) {
-      const key = `${prefix} ${name}`;
-      let kept = states.get(key) as KeptState | undefined;
-      if (kept === undefined || kept.offset > lastOffset || kept.offset < (base?.offset ?? 0) || !fits(kept, source))
-        kept = base === undefined ? withoutEvents(by, start) : fork(base, copy!);
+    for (const level of this.#levels(groups)) {
+      const { lastOffset, states, group } = level;
+      let kept = states.get(group, name) as KeptState | undefined;
+      if (kept === undefined || kept.offset < (base?.offset ?? 0) || !fits(kept, level, source))
+        kept = base === undefined ? withoutEvents(by, source) : fork(base, copy!);
       const events = stream.read({ from: kept.position + 1 });
       // `evolve` may modify the state and then throw.
-      states.delete(key);
+      states.delete(group, name);
       advance(kept, by, events, lastOffset);
       copy = copyState(kept.state, kept.twin, bytesMax);
       if (copy === undefined) {
-        this.#cache.set(name, { bytes: ENTRY_BYTES + name.length, retryAt: 2 * length } as Unkept);
+        const mark: Unkept = { stream: kept.stream, start, bytes: ENTRY_BYTES + name.length, retryAt: 2 * length };
+        cache.set(groups + GROUPS.unkept, mark);
         return foldEvents(stream, by, kept.state, kept.position + 1);
       }
-      kept.bytes = ENTRY_BYTES + key.length + 2 * copy.bytes;
+      kept.bytes = ENTRY_BYTES + name.length + 2 * copy.bytes;
+      kept.reverts = level.reverts;
       kept.storedOffset = storedOffset(stream, kept.position);
-      if (kept.position >= start) states.set(key, kept);
+      if (kept.position >= start) states.set(group, kept);
       if (kept.position === stream.head) break;
       base = kept;
     }
     return copy!.state;
   }
 
-  /** Logged events are certain. Pending ones are until the next revert, and its own within the transaction. */
-  #levels(): readonly Level[] {
-    const { retained, committer } = this.#cache.parts;
+  /**
+   * Logged events are certain. Pending ones are until the next revert, and its own within the transaction.
+   *
+   * @param groups the first group of the decider
+   */
+  #levels(groups: number): readonly Level[] {
+    const states = this.#cache;
+    const { retained, committer } = states.parts;
     const before = this.#offset - 1;
-    const logged = { lastOffset: Math.min(retained.head, before), states: this.#cache, prefix: 'logged' };
-    const own = { lastOffset: Infinity, states: this.#own, prefix: 'own' };
+    const logged = { lastOffset: Math.min(retained.head, before), states, group: groups + GROUPS.logged, reverts: 0 };
+    const own = { lastOffset: Infinity, states: this.#own, group: groups, reverts: 0 };
     if (before <= retained.head) return [logged, own];
-    return [logged, { lastOffset: before, states: this.#cache, prefix: `pending-${committer.reverts}` }, own];
+    return [logged, { lastOffset: before, states, group: groups + GROUPS.pending, reverts: committer.reverts }, own];
   }
 }
 
-function withoutEvents(by: Evolver, start: number): KeptState {
-  const positions = { firstOffset: 1, position: start - 1, offset: 0, storedOffset: undefined };
-  return { state: by.initialState(), twin: by.initialState(), bytes: 0, ...positions };
+function withoutEvents(by: Evolver, { stream, start }: FoldedStream): KeptState {
+  return {
+    stream: ownText(stream.name),
+    start,
+    bytes: 0,
+    reverts: 0,
+    state: by.initialState(),
+    twin: by.initialState(),
+    firstOffset: 1,
+    position: start - 1,
+    offset: 0,
+    storedOffset: undefined,
+  };
 }
 
 /** A state that continues from another, which stays as it is. */
@@ -143,8 +179,9 @@ function advance(kept: KeptState, by: Evolver, events: Iterable<AnyStreamEvent>,
 }
 
 /** True if the stream still begins with the events of a state, and if they could be read again. */
-function fits(kept: KeptState, { stream, logged }: FoldedStream): boolean {
-  if (kept.position > stream.head) return false;
+function fits(kept: KeptState, { lastOffset, reverts }: Level, { stream, logged, start }: FoldedStream): boolean {
+  if (kept.start !== start || kept.reverts !== reverts) return false;
+  if (kept.offset > lastOffset || kept.position > stream.head) return false;
   // A stream that was forgotten can reach the same position again, but only in a later batch.
   if (kept.storedOffset !== storedOffset(stream, kept.position)) return false;
   const isLogged = LoggedStream.canReach(logged, kept.firstOffset);

@@ -102,12 +102,13 @@ class StateCopier {
   }
 
   #fillFields(original: object, twin: Record<string, unknown>, copy: Record<string, unknown>): void {
-    const isFrozen = Object.isFrozen(original);
-    for (const name of Reflect.ownKeys(original)) {
+    const isFrozen = !Object.isExtensible(original) && Object.isFrozen(original);
+    this.#isCopyable &&= Object.getOwnPropertySymbols(original).length === 0;
+    for (const name of Object.getOwnPropertyNames(original)) {
       if (!this.#isCopyable) return;
       const field = Object.getOwnPropertyDescriptor(original, name)!;
       const isOrdinary = isFrozen ? 'value' in field : field.writable === true && field.configurable === true;
-      if (!isOrdinary || field.enumerable !== true || typeof name === 'symbol') this.#isCopyable = false;
+      if (!isOrdinary || field.enumerable !== true) this.#isCopyable = false;
       else setOwn(copy, name, this.#copy(field.value, twin[name]));
     }
   }

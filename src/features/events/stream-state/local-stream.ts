@@ -1,6 +1,7 @@
 import type { AnyStreamEvent, StreamRange } from '../../../log/events/event-stream-types.js';
 import { isCompacted } from '../../../log/position.js';
 import { MemoirError, show } from '../../../platform/errors.js';
+import { RepeatableRead } from '../repeatable-read.js';
 import type { AnyStream } from './state-stream.js';
 
 /**
@@ -40,7 +41,7 @@ export class LocalStream implements AnyStream {
   read(range?: StreamRange): Iterable<AnyStreamEvent> {
     try {
       const events = this.#logged.read(range);
-      return { [Symbol.iterator]: () => this.#events(events) };
+      return new RepeatableRead(() => this.#events(events));
     } catch (error) {
       throw this.#haltIfMissing(error);
     }

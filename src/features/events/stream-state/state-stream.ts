@@ -5,6 +5,7 @@ import { cloneStored } from '../../../codecs/values/plain-data.js';
 import { lockDates } from '../../../codecs/values/read-only-dates.js';
 import { TraversalLimits } from '../../../codecs/values/traversal-limits.js';
 import { EVENTS_TABLE } from '../../../codecs/schema/table-roles.js';
+import { RepeatableRead } from '../repeatable-read.js';
 import { oldestNeeded, spanOf, type Span } from '../stream-span.js';
 import { refusal, type EventDefinitions } from '../emitted-events.js';
 import { streamRow, type EventRow, type ReadRow, type StreamRow } from './stream-tables.js';
@@ -76,7 +77,7 @@ export class StateStream implements AnyStream {
     const span = spanOf(range, this.head, start);
     const oldest = span.limit > 0 ? oldestNeeded(span) : Infinity;
     if (oldest < floor) this.#older({ from: oldest, to: Math.min(span.to, floor - 1), reverse: false, limit: 1 });
-    return { [Symbol.iterator]: () => this.#events(span) };
+    return new RepeatableRead(() => this.#events(span));
   }
 
   #bounds(): Pick<StreamRow, 'start' | 'floor'> {

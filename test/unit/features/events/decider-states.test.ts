@@ -208,11 +208,29 @@ describe('kept states', () => {
     expect(store.transact((tx) => decideOn(tx, 's', by, 0)).result.state).toEqual({ sum: 103 });
   });
 
+  it('are not left by an append that another writer has overtaken', async () => {
+    const medium = new BlockMedium();
+    const open = () => openStore({ events, log: logOn(medium), retain: 'all' });
+    await using first = await open();
+    await using second = await open();
+    const { by } = summing();
+    await first.transact((tx) => fill(tx, 4));
+    await second.sync();
+    // One store loses each race, and its pending batches run again after those of the other.
+    const pay = (store: typeof first, n: number) => store.transact((tx) => decideOn(tx, 's', by, n));
+    const all = await Promise.all([1, 2, 3].flatMap(() => [pay(first, 1), pay(second, 100)]));
+    await first.sync();
+    const stored = await Array.fromAsync(first.stream('s').read());
+    const sumUpTo = (position: number) => stored.slice(0, position).reduce((sum, { data }) => sum + data.n, 0);
+    expect(all.map(({ result }) => result.state.sum)).toEqual(all.map(({ result }) => sumUpTo(result.position)));
+    expect(stored).toHaveLength(10);
+  });
+
   it('stay within their share of the heap, and are released when it is nearly full', async () => {
     const heap = useSmallHeap();
     const store = createStore({ events });
-    const streams = Array.from({ length: 400 }, (_, i) => `s-${i}`);
-    store.transact((tx) => streams.forEach((stream) => fill(tx, 64, stream)));
+    const streams = Array.from({ length: 4000 }, (_, i) => `s-${i}`);
+    store.transact((tx) => streams.forEach((stream) => fill(tx, 4, stream)));
     const { by } = summing();
     const decideOnAll = () =>
       store.with((tx) => streams.forEach((stream) => thrice(() => decideOn(tx, stream, by, 0))));
@@ -245,11 +263,33 @@ describe('the events that decisions fold', () => {
     expect(counting(filled(), zero, increment)(5)).toEqual([200, 0, 0, 0, 0]);
   });
 
-  it('are all of a short stream, which takes no memory', () => {
+  it('are all of a very short stream, which takes no memory', () => {
     const store = createStore({ events });
-    store.transact((tx) => fill(tx, 63));
-    expect(counting(store, zero, increment)(4)).toEqual([63, 63, 63, 63]);
+    store.transact((tx) => fill(tx, 3));
+    expect(counting(store, zero, increment)(4)).toEqual([3, 3, 3, 3]);
     expect(keptBytes(store)).toBe(0);
+  });
+
+  it.each([false, true])('do not grow with a short stream (streamsAsState: %s)', (streamsAsState) => {
+    const store = createStore({ events, streamsAsState });
+    const { by, calls } = summing();
+    const counts = Array.from({ length: 70 }, (_, i) => {
+      calls.count = 0;
+      expect(store.transact((tx) => decideOn(tx, 's', by, 1)).result.state).toEqual({ sum: i + 1 });
+      return calls.count;
+    });
+    // A kept state and its twin get the previous event, and the caller's copy gets the new one.
+    expect(counts).toEqual([1, 2, 3, 4, 9, ...Array.from({ length: 65 }, () => 3)]);
+  });
+
+  it.each([1, 2])('are all of a stream below 64 events, for the entries of a machine under rules %i', (version) => {
+    const store = createStore({ events, ...olderRules({ version }) });
+    store.transact((tx) => fill(tx, 63));
+    const small = counting(store, zero, increment);
+    expect(small(2)).toEqual([63, 63]);
+    store.transact((tx) => fill(tx, 1));
+    expect(small(2)).toEqual([128, 0]);
+    expect(counting(store, () => 'x'.repeat(500), String)(2)).toEqual([128, 64]);
   });
 
   it.each<[string, () => unknown, (state: never) => unknown]>([
@@ -263,17 +303,18 @@ describe('the events that decisions fold', () => {
 
   it('are all until the stream has doubled, if the state was too large', () => {
     const store = filled();
-    const decide = counting(store, () => 'x'.repeat(500), String);
-    expect(decide(3)).toEqual([200, 100, 100]);
-    store.transact((tx) => fill(tx, 99));
-    expect(decide(3)).toEqual([199, 199, 199]);
+    store.transact((tx) => fill(tx));
+    const decide = counting(store, () => 'x'.repeat(1500), String);
+    expect(decide(3)).toEqual([400, 200, 200]);
+    store.transact((tx) => fill(tx, 199));
+    expect(decide(3)).toEqual([399, 399, 399]);
     store.transact((tx) => fill(tx, 1));
-    expect(decide(3)).toEqual([400, 0, 0]);
+    expect(decide(3)).toEqual([800, 0, 0]);
   });
 
   it('are all, once, after a kept state has grown too large', () => {
     const store = filled();
-    const grow = ({ count }: { count: number }) => ({ count: count + 1, text: 'x'.repeat(count < 100 ? 0 : 1000) });
+    const grow = ({ count }: { count: number }) => ({ count: count + 1, text: 'x'.repeat(count < 100 ? 0 : 2000) });
     const decide = counting(store, () => ({ count: 0 }), grow);
     expect(decide(4).at(-1)).toBe(0);
     store.transact((tx) => fill(tx, 1));
