@@ -38,7 +38,7 @@ describe('the default window on a folder', () => {
     const options = [{}, {}, { keep: { bytes: 2 ** 26 }, retain: 'all' }];
     const stores = await Promise.all(options.map((one, i) => openDocs(join(folder, `large-${i}`), one)));
     for (let id = 0; id < 44; id++)
-      for (const store of stores) await store.transact((tx) => tx.docs.put({ id, body: 'x'.repeat(2 ** 20) }));
+      for (const store of stores) await store.transact((tx) => tx.docs.put({ id, body: 'x'.repeat(2 ** 20 - 1000) }));
     const [first, second, raised] = stores.map((store) => store.stats().log.batches);
     expect(first! + second!).toBeGreaterThanOrEqual(30);
     expect(first! + second!).toBeLessThanOrEqual(36);
