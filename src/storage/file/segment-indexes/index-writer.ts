@@ -1,4 +1,3 @@
-import { FRAME_OVERHEAD_BYTES } from '../../../log/format/frame.js';
 import type { Pacer } from '../../../platform/scheduling/pacer.js';
 import { TimeSlice } from '../../../platform/scheduling/time-slices.js';
 import { platform } from '../../../platform/platform.js';
@@ -13,8 +12,12 @@ import type { SegmentIndex } from './segment-index.js';
 
 // The work of indexing depends on the size that entries had before they were packed, so these limits apply to that.
 
-/** New entries are indexed after this many bytes, while the store still has their batches as objects. */
-const INDEX_AFTER_BYTES = 2 ** 17;
+/**
+ * New entries are indexed after this many bytes, or this many entries. Each step opens and reads the segment, so steps
+ * should be large. But the store should still have the batches as objects, also if many folders share the memory.
+ */
+const INDEX_AFTER_BYTES = 2 ** 19;
+const INDEX_AFTER_ENTRIES = 2 ** 11;
 
 /**
  * The index of the newest segment is saved once its unsaved entries reach this size, and this share of the segment,
@@ -65,7 +68,7 @@ export class IndexWriter {
   /** Call after each append. */
   onAppend(bodies: readonly Uint8Array[]): void {
     const seen = this.#seen;
-    for (const { length } of bodies) seen.appended += length + FRAME_OVERHEAD_BYTES;
+    for (const { length } of bodies) seen.appended += Math.max(length, INDEX_AFTER_BYTES / INDEX_AFTER_ENTRIES);
     if (this.#parts.list.newest !== seen.segment || seen.appended >= INDEX_AFTER_BYTES) this.#start();
   }
 
