@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 
 import { json } from '../../../../src/codecs/json/json-codec.js';
 import { EncodedLog } from '../../../../src/features/encoding/encoded-log.js';
+import { SegmentBytes } from '../../../../src/features/encoding/encoded-segment.js';
 import type { AnyBatch } from '../../../../src/log/batch.js';
 import { batchFormat } from '../../../../src/log/format/batch-schema.js';
 
@@ -72,6 +73,12 @@ describe('a segment whose bytes the log has received', () => {
     }
     expect(encodeAll(log)).toBe(1024);
     expect(log.at(1024)).toStrictEqual(large(1024));
+  });
+
+  it('is not copied further once its first batches are far too large', () => {
+    const bytes = new SegmentBytes(schema.fingerprint, 1024);
+    const added = Array.from({ length: 20 }, (_, index) => bytes.add(index, new Uint8Array(5000), schema.fingerprint));
+    expect(added.indexOf(false)).toBe(10);
   });
 
   it('does not keep a value that was erased', () => {
