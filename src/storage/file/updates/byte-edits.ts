@@ -172,7 +172,8 @@ class Comparison {
     const { view: target, end: targetEnd } = this.#target;
     const length = Math.min(sourceEnd - inSource, targetEnd - inTarget, most) | 0;
     let i = 0;
-    while (i + 4 <= length && source.getInt32(inSource + i, true) === target.getInt32(inTarget + i, true)) i += 4;
+    // Optimised code compares these as machine words, and allocates no BigInt.
+    while (i + 8 <= length && source.getBigInt64(inSource + i, true) === target.getBigInt64(inTarget + i, true)) i += 8;
     while (i < length && source.getUint8(inSource + i) === target.getUint8(inTarget + i)) i++;
     return i;
   }
