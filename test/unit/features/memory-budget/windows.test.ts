@@ -37,8 +37,10 @@ describe('the default window on a folder', () => {
     vi.spyOn(processHeap, 'limit', 'get').mockReturnValue(2 ** 34);
     const options = [{}, {}, { keep: { bytes: 2 ** 26 }, retain: 'all' }];
     const stores = await Promise.all(options.map((one, i) => openDocs(join(folder, `large-${i}`), one)));
-    for (let id = 0; id < 44; id++)
-      for (const store of stores) await store.transact((tx) => tx.docs.put({ id, body: 'x'.repeat(2 ** 20 - 1000) }));
+    for (let revision = 0; revision < 44; revision++) {
+      const body = String(revision).padEnd(2 ** 20 - 1000);
+      for (const store of stores) await store.transact((tx) => tx.docs.put({ id: 0, body }));
+    }
     const [first, second, raised] = stores.map((store) => store.stats().log.batches);
     expect(first! + second!).toBeGreaterThanOrEqual(30);
     expect(first! + second!).toBeLessThanOrEqual(36);
