@@ -13,8 +13,8 @@ export interface CoreOptions<S extends Tables> extends Partial<Limits> {
   /** The tables by name, each created by `table`. */
   readonly tables: S;
   /**
-   * How much history the store keeps in memory. Default: `'all'` in `createStore` and forks; otherwise the last 100,000
-   * batches, or fewer after a restart or to fit a memory budget.
+   * How much history the store keeps in memory. Default: `'all'` in `createStore` and forks; otherwise at most 100,000
+   * batches, and some 32 MiB for all folders of a process.
    *
    * Without this option, a store in a folder opens with at most 4,096 batches in memory.
    *
