@@ -56,17 +56,6 @@ export interface CoreOptions<S extends Tables> extends Partial<Limits> {
    * `FilterRefused` if a missing index makes a query skip, sort or join more than `filterRows` rows.
    */
   readonly strict?: Strict;
-  /**
-   * `development` adds checks that `production` omits. Rows with accessors or symbol keys are refused. A projection's
-   * fold that uses the clock, random numbers or timers throws `ImpureFold`. Default: `development`.
-   *
-   * In both modes, stored rows are frozen at any depth, and the setters of their Dates throw a `TypeError`. seroval and
-   * Cap'n Web refuse to serialize such a Date, so pass them `structuredClone(row)`.
-   *
-   * The bytes in rows that you read are copies. The other parts of a batch, such as the event that a fold gets, are
-   * frozen in `development`, and copies in `production`.
-   */
-  readonly mode?: 'development' | 'production';
   /** Returns milliseconds since 1970. Default: `Date.now`. Commit times never go back, even if the clock does. */
   readonly clock?: () => number;
   /** The lineage of the log: the id that distinguishes its offsets from those of other logs. Default: a random id. */

@@ -14,7 +14,7 @@ import { CURRENT_RULES, type OutcomeRules } from './outcome-rules.js';
 import type { CoreOptions } from './store-options.js';
 
 /** The checked options that every store has, with defaults filled in. */
-export interface StoreSettings extends Required<Omit<CoreOptions<Tables>, 'tables' | 'mode' | 'strict'>>, Warnings {
+export interface StoreSettings extends Required<Omit<CoreOptions<Tables>, 'tables' | 'strict'>>, Warnings {
   readonly definitions: ReadonlyMap<string, TableDefinition>;
   /** The tables that only the store writes, for example those of projections. Transactions can read them. */
   readonly derivedTables: ReadonlySet<string>;
@@ -22,7 +22,6 @@ export interface StoreSettings extends Required<Omit<CoreOptions<Tables>, 'table
   readonly unlistedTables: readonly string[];
   readonly history: HistorySettings;
   readonly filterRows: number;
-  readonly development: boolean;
   /** True for a store that may have to read a log. Its reads of the past are asynchronous, whatever is in memory. */
   readonly hasAsyncPast: boolean;
   /** A state machine can change the fields between two transactions, so keep this object, and not a copy. */
@@ -38,7 +37,6 @@ export const CORE_OPTIONS = Object.keys({
   tables: true,
   keep: true,
   strict: true,
-  mode: true,
   clock: true,
   lineage: true,
   onError: true,
@@ -58,6 +56,8 @@ export const CORE_OPTIONS = Object.keys({
 export function checkOptionNames(options: unknown, known: readonly string[], advice = ''): void {
   if (typeof options !== 'object' || options === null)
     throw invalid('options', `must be an object such as { tables }, got ${show(options)}`);
+  if (Reflect.get(options, 'mode') !== undefined && !known.includes('mode'))
+    throw invalid('mode', 'unknown option: remove it, because every check is always on');
   refuseUnknownOptions('', withoutUndefined(options), known, `unknown option: use ${known.join(', ')}${advice}`);
 }
 
@@ -76,7 +76,6 @@ export function refuseLog(options: unknown): void {
 export function coreSettings(options: CoreOptions<Tables>, rules?: OutcomeRules): Omit<StoreSettings, 'definitions'> {
   checkRuntime();
   const { keep = DEFAULT_KEEP } = options;
-  const mode = choiceOrDefault('mode', options.mode, ['development', 'production']);
   checkKeep(keep);
   const { filterRows } = strictSettings(options.strict);
   const { clock = platform.clock, onError = platform.onError, lineage = platform.lineage() } = options;
@@ -91,7 +90,6 @@ export function coreSettings(options: CoreOptions<Tables>, rules?: OutcomeRules)
     keep: keep === 'all' ? keep : { ...keep },
     history: { batches: Infinity },
     filterRows,
-    development: mode === 'development',
     hasAsyncPast: false,
     rules: rules ?? CURRENT_RULES,
     appliesEntries: rules !== undefined,
@@ -150,13 +148,6 @@ function strictSettings(strict: unknown): { readonly filterRows: number } {
   if (!isCount(filterRows))
     throw invalid('strict.filterRows', `must be a whole number from 0, got ${show(filterRows)}`);
   return { filterRows };
-}
-
-/** Checks an option that was given, or returns the first of its choices. */
-function choiceOrDefault<const C>(name: string, given: C | undefined, choices: readonly [C, C]): C {
-  if (given === undefined) return choices[0];
-  if (choices.includes(given)) return given;
-  throw invalid(name, `must be '${choices.join("' or '")}', got ${show(given)}`);
 }
 
 /** Checks a flag that was given, or returns false. */

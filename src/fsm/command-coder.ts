@@ -2,7 +2,7 @@ import type { AnyCommand } from '../features/commands/command-types.js';
 import { callWithId } from '../features/commands/own-calls.js';
 import { Rejection } from '../features/commands/rejection.js';
 import type { Call } from '../features/commands/run-once.js';
-import { checkInputSize, json, MemoirError, strictly, type ByteCodec } from '../core/facade.js';
+import { checkInputSize, json, MemoirError, strictly, type ByteCodec, type OutcomeRules } from '../core/facade.js';
 import type { MachineSetup } from '../store/facade.js';
 import { callCoder } from './call-encoding.js';
 import { decodeCommand, encodeCommand, type EncodedCommand } from './command-encoding.js';
@@ -14,9 +14,7 @@ export interface CommandCoderParts {
   readonly codec: ByteCodec;
   /** The name of a command whose input is not in that codec. */
   readonly undecoded: string | undefined;
-  /** Throws `ImpureFold` when a command reads a clock or anything else that differs between nodes. */
-  readonly development: boolean;
-  readonly rules: { readonly version: number };
+  readonly rules: OutcomeRules;
   /** See `MachineSettings`. */
   readonly isStrict: () => boolean;
   readonly purityWatch: MachineSetup['purityWatch'];

@@ -47,6 +47,14 @@ export interface FsmOptions<
   readonly onInvalid?: OnInvalid;
   /** The options with which memoir 0.12 or earlier applied the entries before the switch. Default: none. */
   readonly previous?: PreviousOptions;
+  /**
+   * Only for entries from before rules version 3: the `mode` in which memoir 0.14 or earlier applied them. No entry
+   * records it, but the outcome of a command can depend on it. Default: `development`.
+   *
+   * Remove the option once `setupEntries({ upgrade: true })` has switched the rules, and every machine has a later
+   * snapshot. Leave it out for a new cluster.
+   */
+  readonly mode?: 'development' | 'production';
   /** Treats a gap between indexes as an error, for logs that deliver every entry. Default: false. */
   readonly contiguous?: boolean;
   /** Runs every nth command and fold twice, and halts with `ImpureFold` if the results differ. Default: no check. */

@@ -97,7 +97,7 @@ export interface SetupOptions {
    * any projection, and `durable.scan` passes on copies of its states.
    *
    * Under the rules of 0.12 and earlier, in addition, `undefined` in a patch clears the field, a command can modify a
-   * Date or read a projection that lacks its writes, and impure commands run in production. For a cluster with the
+   * Date or read a projection that lacks its writes, and impure commands run in production mode. For a cluster with the
    * rules of 0.12, the same call also records the definitions, so its machines are compared only from then on.
    */
   readonly upgrade?: boolean;
@@ -240,7 +240,7 @@ export interface Fsm<S extends Tables, C extends Commands<S, E>, E extends Event
    * Applies an entry as one batch, even if its command is rejected. An entry at or below `appliedIndex` has no effect,
    * unless its term shows that it is from another log: then it cannot be applied.
    *
-   * In every mode, a command or a fold that uses the clock, randomness or a timer throws `ImpureFold`.
+   * A command or a fold that uses the clock, randomness or a timer throws `ImpureFold`.
    * After `EntryInvalid` or `ImpureFold`, deploy corrected code, and restore a snapshot; with the reason `NodeLocal`, a
    * later one from another machine. If all machines halt at one entry, deploy a handler that rejects that `index`.
    * `HistoryFull` is not a halt: close what `store.holders()` lists, and retry.

@@ -119,10 +119,10 @@ export class BodyFolds implements EarlyFolds {
   }
 
   #foldsFor(one: Runnable, tx: OpenTransaction): Folds {
-    const { definition, label, scope, flatEvents, copiers } = one;
+    const { definition, label, scope, copiers } = one;
     const context = one.contextOf(tx, this.#body);
     const pipeline = definition.pipeline && this.#takeRun(one);
-    return { definition, contextOf: () => context, label, scope, pipeline, flatEvents, copiers };
+    return { definition, contextOf: () => context, label, scope, pipeline, copiers };
   }
 
   #takeRun(one: Runnable): PipelineRun {

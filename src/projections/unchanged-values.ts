@@ -12,9 +12,7 @@ export function withUnchangedShared(change: AnyChange): AnyChange {
   const { before, after } = change;
   if (before === undefined || after === undefined) return change;
   const shared = shareFields(before, after);
-  if (shared === before) return change;
-  const copy = { ...change, before: shared };
-  return Object.isFrozen(change) ? Object.freeze(copy) : copy;
+  return shared === before ? change : { ...change, before: shared };
 }
 
 /** Returns `next` if the values are equal. Otherwise returns `old`, or a copy of it with the equal parts of `next`. */

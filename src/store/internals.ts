@@ -37,7 +37,6 @@ import type { FullParts } from './full-parts.js';
 export const COMMAND_STACKS = Symbol.for('memoir.commandStacks');
 export const COMPACT = Symbol.for('memoir.compact');
 export const CONSUMER_ADMIN = Symbol.for('memoir.consumerAdmin');
-export const DEVELOPMENT_WARN = Symbol.for('memoir.developmentWarn');
 export const HISTOGRAMS = Symbol.for('memoir.histograms');
 /** The key of a property of stores, which is true if `transact` returns a promise. */
 export const IS_ASYNC = Symbol.for('memoir.isAsync');
@@ -49,6 +48,7 @@ export const REQUIRE_CONFIRMATION = Symbol.for('memoir.requireConfirmation');
 export const RUN_AFTER_REBUILDS = Symbol.for('memoir.runAfterRebuilds');
 export const SETUP = Symbol.for('memoir.setup');
 export const STORED_LAST_BATCH = Symbol.for('memoir.storedLastBatch');
+export const WARN = Symbol.for('memoir.warn');
 
 /** The internals of every store of `memoir`. */
 export interface ReaderInternals {
@@ -97,8 +97,8 @@ export interface WriterInternals extends HasWrittenBatches {
   /** As `lastBatch`, without a copy of its changes. */
   [STORED_LAST_BATCH](): AnyBatch | undefined;
   [COMMAND_STACKS](names: CommandNames): CommandStacks;
-  /** Reports the findings of checks that only run in development; undefined in production. */
-  [DEVELOPMENT_WARN](): Warn | undefined;
+  /** Reports a warning to the store's `onError`. */
+  readonly [WARN]: Warn;
   [OLD_EVENTS](): OldData | undefined;
   /** Undefined if the store has no projections. */
   [RUN_AFTER_REBUILDS](): RunAfterRebuilds | undefined;

@@ -76,7 +76,6 @@ export async function* readLog<
     await loadHistory(settings.releases, source);
     const parts = {
       codec: settings.codec,
-      development: false,
       rules: { ...settings.rules, freezeRows: false },
       stateHash: false,
       onError: settings.onError,

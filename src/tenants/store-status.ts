@@ -37,7 +37,7 @@ export interface StoreStatus {
 export async function readStatus(plan: LogPlan, listed: readonly ListedRelease[]): Promise<StoreStatus | undefined> {
   const tables = { ...outboxTables(), [TIMERS_TABLE]: timersTable() };
   // Ignore `onError`: recovery reports a damaged snapshot there, but continues without it.
-  const options = { tables, mode: 'production', keep: { batches: 1 }, retain: 'all', onError() {} } as const;
+  const options = { tables, keep: { batches: 1 }, retain: 'all', onError() {} } as const;
   const settings = settingsWith(plan, options, true);
   return attemptRead(
     () => plan.follow!(settings.onError),

@@ -4,11 +4,7 @@ import { PublicTransaction } from './transaction.js';
 
 /** A class whose subclasses have a getter per table. */
 type Facade = (new (...args: never[]) => object) & {
-  withTables(
-    names: readonly string[],
-    derived: readonly string[],
-    development: boolean,
-  ): new (...args: never[]) => object;
+  withTables(names: readonly string[], derived: readonly string[]): new (...args: never[]) => object;
 };
 
 /** The facade classes for one set of table names. */
@@ -19,17 +15,14 @@ class ClassFamily {
   constructor(
     readonly tables: readonly string[],
     readonly derived: readonly string[],
-    readonly development: boolean,
     readonly unlisted: readonly string[],
   ) {
-    this.View = this.#withoutUnlisted(
-      ViewFacade.withTables([...tables, ...derived], (table) => protectTable(table, development)),
-    );
+    this.View = this.#withoutUnlisted(ViewFacade.withTables([...tables, ...derived], protectTable));
   }
 
   subclassOf<C extends Facade>(Base: C): C {
     if (!this.#byBase.has(Base))
-      this.#byBase.set(Base, this.#withoutUnlisted(Base.withTables(this.tables, this.derived, this.development)));
+      this.#byBase.set(Base, this.#withoutUnlisted(Base.withTables(this.tables, this.derived)));
     return this.#byBase.get(Base) as C;
   }
 
@@ -56,14 +49,9 @@ export class FacadeClasses {
    * @param derived the tables among them that a transaction can only read
    * @param unlisted those whose getters are not enumerable
    */
-  constructor(
-    names: ReadonlySet<string>,
-    derived: readonly string[],
-    development: boolean,
-    unlisted: readonly string[] = [],
-  ) {
+  constructor(names: ReadonlySet<string>, derived: readonly string[], unlisted: readonly string[] = []) {
     const tables = [...names].filter((name) => !derived.includes(name));
-    this.#family = familyOf(tables, derived, development, unlisted);
+    this.#family = familyOf(tables, derived, unlisted);
   }
 
   get View(): typeof ViewFacade {
@@ -88,22 +76,17 @@ export class FacadeClasses {
 
   /** Adds a table. Views and transactions that exist already do not get it. */
   add(table: string): void {
-    const { tables, derived, development, unlisted } = this.#family;
-    this.#family = familyOf([...tables, table], derived, development, unlisted);
+    const { tables, derived, unlisted } = this.#family;
+    this.#family = familyOf([...tables, table], derived, unlisted);
     this.#Transaction = undefined;
   }
 }
 
-function familyOf(
-  tables: readonly string[],
-  derived: readonly string[],
-  development: boolean,
-  unlisted: readonly string[],
-): ClassFamily {
-  const names = JSON.stringify([tables, derived, development, unlisted]);
+function familyOf(tables: readonly string[], derived: readonly string[], unlisted: readonly string[]): ClassFamily {
+  const names = JSON.stringify([tables, derived, unlisted]);
   let family = families.get(names);
   if (family === undefined) {
-    family = new ClassFamily(tables, derived, development, unlisted);
+    family = new ClassFamily(tables, derived, unlisted);
     if (families.size === FAMILIES_MAX) families.delete(families.keys().next().value!);
     families.set(names, family);
   }

@@ -37,7 +37,6 @@ export interface TransactionStart {
   readonly sequences: ReadonlyMap<string, number>;
   /** Undefined if the transaction only writes rows. */
   readonly hooks: Partial<Pick<TransactionHooks<OpenTransaction>, BodyHook>> | undefined;
-  readonly development: boolean;
   readonly lineage: string;
   /** The offset that the batch will have. */
   readonly offset: number;
@@ -58,7 +57,6 @@ export class OpenTransaction implements WriteContext, FoldingBody<OpenTransactio
   meta: Meta;
   readonly engine: Engine;
   readonly settings: WriteSettings & CallerSettings;
-  readonly development: boolean;
   isUnsampled = false;
   readonly guards: WriteContext['guards'];
   readonly readOnlyDates: boolean;
@@ -116,7 +114,7 @@ export class OpenTransaction implements WriteContext, FoldingBody<OpenTransactio
   #checkAt = UNGUARDED_BYTES;
 
   constructor(start: TransactionStart) {
-    const { engine, settings, sequences, hooks, development, lineage, offset, at, id, meta } = start;
+    const { engine, settings, sequences, hooks, lineage, offset, at, id, meta } = start;
     this.engine = engine;
     this.settings = settings;
     this.limits = settings;
@@ -129,7 +127,6 @@ export class OpenTransaction implements WriteContext, FoldingBody<OpenTransactio
     this.#hooks = hooks;
     this.rowHooks = hooks?.rows;
     this.meta = meta;
-    this.development = development;
     this.lineage = lineage;
     this.offset = offset;
     this.at = at;
@@ -304,10 +301,10 @@ export class OpenTransaction implements WriteContext, FoldingBody<OpenTransactio
   }
 
   #unfolded(table: string): UntypedTableReader {
-    const { offset, lineage, filterRows, rulesVersion } = this;
+    const { offset, lineage, filterRows, rulesVersion, guards } = this;
     const version = this.#unfoldedVersion!;
     const state = { version, snapshotVersion: () => version, assertOpen: () => this.assertOpen(), readSet: undefined };
-    const context = { ...state, offset, lineage, filterRows, rulesVersion };
+    const context = { ...state, offset, lineage, filterRows, rulesVersion, guards };
     return new UntypedTableReader(this.engine.tables.get(table)!, context);
   }
 
@@ -478,17 +475,13 @@ export class PublicTransaction {
    * @param names tables that can be written
    * @param derived tables that can only be read
    */
-  static withTables(
-    names: readonly string[],
-    derived: readonly string[],
-    development: boolean,
-  ): typeof PublicTransaction {
+  static withTables(names: readonly string[], derived: readonly string[]): typeof PublicTransaction {
     class StoreTransaction extends this {}
     const { prototype } = StoreTransaction;
     for (const name of names) {
       Object.defineProperty(prototype, name, {
         get(this: PublicTransaction): UntypedTableReader {
-          return protectTable(this.#tx.writer(name), development);
+          return protectTable(this.#tx.writer(name));
         },
         enumerable: true,
       });
@@ -496,7 +489,7 @@ export class PublicTransaction {
     for (const name of derived) {
       Object.defineProperty(prototype, name, {
         get(this: PublicTransaction): UntypedTableReader {
-          return protectTable(this.#tx.derivedTable(name), development);
+          return protectTable(this.#tx.derivedTable(name));
         },
         enumerable: true,
         configurable: true,

@@ -62,7 +62,7 @@ export interface IndexOptions<R> {
  *
  * An empty array or map has no entries, which is never an error. `lower` maps each code point on its own, by a table
  * that is the same on every platform. It does not fold case: `ß` stays `ß`.
- * `by` and `where` get the stored Dates and bytes, also in development mode, and must not modify them.
+ * `by` and `where` get the stored Dates and bytes, and must not modify them.
  *
  * Two Unicode forms of `é` remain different keys, too.
  */

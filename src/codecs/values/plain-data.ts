@@ -1,5 +1,5 @@
 import { show, type ErrorCode } from '../../platform/errors.js';
-import { isReadOnly, lockDate, shareDate } from './read-only-dates.js';
+import { lockDate, shareDate } from './read-only-dates.js';
 import { ValueError, atPath } from '../bytes/value-error.js';
 import { TraversalLimits } from './traversal-limits.js';
 import { isDate } from './is-date.js';
@@ -194,15 +194,4 @@ export function freezePlain(value: unknown, locksDates = false, marksBytes = fal
   if (hasBytes && marksBytes) markBytes(value);
   Object.freeze(value);
   return hasBytes;
-}
-
-/** True if plain data are frozen deeply, and have neither mutable Dates nor bytes. */
-export function isImmutable(value: unknown): boolean {
-  if (typeof value !== 'object' || value === null) return true;
-  if (isDate(value)) return isReadOnly(value);
-  if (!Object.isFrozen(value) || value instanceof Uint8Array) return false;
-  if (Array.isArray(value)) return value.every(isImmutable);
-  const fields = value as Readonly<Record<string, unknown>>;
-  for (const name in fields) if (!isImmutable(fields[name])) return false;
-  return true;
 }

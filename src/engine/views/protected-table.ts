@@ -66,16 +66,17 @@ export class ProtectedIterator implements IterableIterator<Row> {
 
 /**
  * Returns a table as a program gets it. Rows are frozen, so only a table that may have bytes, or whose rows may
- * lack required keys, needs a wrapper. In development, so does one with Dates, which are mutable under version 0.
+ * lack required keys, needs a wrapper. Under old rules in development mode, so does a table with Dates.
  */
-export function protectTable(table: UntypedTableReader, development: boolean): UntypedTableReader {
-  if (!(development ? table.hasMutableValues : table.mayHaveBytes) && table.addKeys === undefined) return table;
-  return (protectedTables.get(table) ?? wrap(table, rowProtector(table, development))) as UntypedTableReader;
+export function protectTable(table: UntypedTableReader): UntypedTableReader {
+  const needsCopies = table.hasMutableValues && (table.mayHaveBytes || table.rulesMode === 'development');
+  if (!needsCopies && table.addKeys === undefined) return table;
+  return (protectedTables.get(table) ?? wrap(table, rowProtector(table))) as UntypedTableReader;
 }
 
 /** Returns the function that turns a stored row of a table into the row that a program gets. */
-export function rowProtector({ addKeys }: UntypedTableReader, development: boolean): Protect {
-  const protectRow = development ? protect : withOwnBytes;
+export function rowProtector({ addKeys, rulesMode }: UntypedTableReader): Protect {
+  const protectRow = rulesMode === 'development' ? protect : withOwnBytes;
   return addKeys === undefined ? protectRow : (row) => protectRow(addKeys(row));
 }
 

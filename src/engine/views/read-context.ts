@@ -1,3 +1,4 @@
+import type { RowGuards } from '../../codecs/values/row-guards.js';
 import type { IndexDefinition } from '../../codecs/definitions/index-definition.js';
 import type { ReadSet } from './read-set.js';
 
@@ -5,6 +6,8 @@ import type { ReadSet } from './read-set.js';
 export interface ReadContext {
   /** The version of the outcome rules of a transaction. A view reads under the current rules. */
   readonly rulesVersion?: number;
+  /** The rules of the store, if a program gets the rows. Their `mode` decides whether it gets copies of Dates. */
+  readonly guards?: RowGuards | undefined;
   /** The version for reads that finish immediately. Infinity is the newest state, with the transaction's own writes. */
   readonly version: number;
   /** The offset and the log that page tokens refer to. */

@@ -24,6 +24,7 @@ import { statisticsOf, WITH_PRIMARY_KEY, type TableStatistics } from './statisti
 import { firstRows, INSPECT, sizesOf, summary } from './summary.js';
 import type { Page, PageToken } from './view-types.js';
 import { KEYS_VERSION, type AddKeys } from '../../codecs/values/required-keys.js';
+import type { RowGuards } from '../../codecs/values/row-guards.js';
 
 type AnyPageRange = AnyRange & { readonly after?: PageToken };
 
@@ -101,6 +102,11 @@ export class UntypedTableReader {
   /** True if rows may contain Dates or bytes. */
   get hasMutableValues(): boolean {
     return this.table.definition.hasMutableValues;
+  }
+
+  /** The `mode` of the outcome rules, which only a machine has, for its old entries. */
+  get rulesMode(): RowGuards['mode'] {
+    return this.context.guards?.mode;
   }
 
   /** Undefined unless a program must get the rows with keys that they may lack. */

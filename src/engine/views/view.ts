@@ -65,6 +65,7 @@ export class PinnedView implements ReadContext {
     readonly state: PinnedState,
     readonly lineage: string,
     reads?: ReadSet,
+    readonly guards?: ReadContext['guards'],
   ) {
     this.version = state.version;
     this.offset = state.offset;

@@ -73,12 +73,12 @@ export class AsyncFacade implements HasTimerStatements {
    * @param names tables that can be written
    * @param derived tables of projections, which can only be read
    */
-  static withTables(names: readonly string[], derived: readonly string[], development: boolean): typeof AsyncFacade {
+  static withTables(names: readonly string[], derived: readonly string[]): typeof AsyncFacade {
     class StoreTransaction extends AsyncFacade {}
     const define = (name: string, isDerived: boolean): unknown =>
       Object.defineProperty(StoreTransaction.prototype, name, {
         get(this: AsyncFacade): UntypedTableReader {
-          return protectTable(this.#tx.table(name, isDerived), development);
+          return protectTable(this.#tx.table(name, isDerived));
         },
         enumerable: true,
         configurable: true,

@@ -68,7 +68,7 @@ export interface AsyncTransactMethod<S extends Tables, E extends Events> {
    *
    * Because the body can run several times, its side effects should be safe to repeat. If the runtime has
    * `AsyncLocalStorage`, a read of the newest state through the store, instead of `tx`, throws `UntrackedRead`. A write
-   * through the store is a separate transaction, with the warning `CallOutsideTransaction` in development.
+   * through the store is a separate transaction, with the warning `CallOutsideTransaction`.
    *
    * @param body reads and writes through `tx`; if it throws, nothing is written, and the promise rejects with the error
    * @param options those of `transact`, and `retry`, `signal`, `pinnedBytesMax`; see {@link AsyncTransactOptions}

@@ -22,7 +22,7 @@ export class OutsideCalls implements OutsideCheck {
 
   /** A separate write can be intended, for example to record an attempt, so it is not refused. */
   noteWrite(method: string): void {
-    if (!this.#settings.development || this.body === undefined) return;
+    if (this.body === undefined) return;
     const message = (): string =>
       `\`${method}\` was called on the store in the body of \`transactAsync\`, but is not part of that transaction: ` +
       'its writes are not rolled back with it, and are repeated if it runs again. Use `tx`, and pass it to the ' +

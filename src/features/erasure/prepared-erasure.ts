@@ -1,6 +1,5 @@
 import { SYSTEM_TABLES, systemTableOf } from '../../codecs/schema/table-roles.js';
 import { equalPlain } from '../../codecs/values/equality.js';
-import { freezePlain } from '../../codecs/values/plain-data.js';
 import { lockDates } from '../../codecs/values/read-only-dates.js';
 import { createBatch, type AnyBatch, type AnyChange, type Meta } from '../../log/batch.js';
 import type { Erases } from '../../log/erasure/erasure-batch.js';
@@ -223,7 +222,6 @@ export class PreparedErasure {
       const changes = this.#write(tx);
       Object.assign(erases, this.#changedTables(), { old: this.redactor.committed.plan });
       if (tx.readOnlyDates) lockDates(meta);
-      if (tx.development) freezePlain(meta);
       return changes;
     }, meta);
   }

@@ -92,7 +92,7 @@ export class RuleSwitch {
     this.#use(rules);
     if (isGuarded) return;
     // In development mode, callers get cached copies of what has a mutable Date.
-    const lockCopy = (value: unknown): void => void (settings.development && lockDates(protect(value)));
+    const lockCopy = (value: unknown): void => void (rules.mode === 'development' && lockDates(protect(value)));
     for (const { rows } of engine.tables.values())
       for (const [, row] of rows.entries()) {
         lockCopy(row);

@@ -1,7 +1,6 @@
 import { rootIdentityOf } from '../../codecs/schema-history/resolved-definition.js';
 import { findIdentity } from '../../codecs/schema-history/schema-history.js';
 import { systemTableOf } from '../../codecs/schema/table-roles.js';
-import { protect } from '../../codecs/values/protect.js';
 import type { AnyBatch, AnyChange } from '../../log/batch.js';
 import { omittedFrom } from '../../log/format/event-coder.js';
 import { isFiltered, selectsChanges } from '../../log/streams/change-filter.js';
@@ -133,9 +132,7 @@ export class Selection {
     const { definitions, rules } = this.#parts.settings;
     const row = withOwnBytes(withRequiredKeys(after, definitions.get(table), rules));
     const insert: AnyChange = { table, key, kind: 'insert', before: undefined, after: row };
-    const result: unknown = this.#options.where!(
-      (this.#parts.settings.development ? checked(insert) : insert) as never,
-    );
+    const result: unknown = this.#options.where!(checked(insert) as never);
     refusePromise('where', result);
     return Boolean(result);
   }
@@ -143,7 +140,7 @@ export class Selection {
 
 /** Wraps a change to throw if `where` mistakes it for a row, which would silently select nothing. */
 function checked(change: AnyChange): AnyChange {
-  return new Proxy(protect(change), {
+  return new Proxy(change, {
     get(target, name) {
       if (name in target || !Object.hasOwn(change.after!, name)) return Reflect.get(target, name) as unknown;
       throw new MemoirError('OptionInvalid', `where gets a change, not a row: read \`after.${String(name)}\``);

@@ -111,17 +111,12 @@ function upTo(log: ReadableLog, head: number): ReadableLog {
   return { lineage, floor, head, shelf, read: (from) => log.read(from, head) };
 }
 
-export function viewOf(
-  { development, warn, rules }: Settings,
-  engine: Engine,
-  offset: number,
-  lineage: string,
-): OldView {
+export function viewOf({ warn, rules }: Settings, engine: Engine, offset: number, lineage: string): OldView {
   engine.warn = warn;
   const state = { version: engine.version, offset, tables: engine.tables, release: () => {} };
   // An upgrade that a replicated entry runs reads under the rules of that entry.
   const view = Object.assign(new PinnedView(engine, state, lineage), { rulesVersion: rules.version });
-  const { View } = new FacadeClasses(new Set(engine.tables.keys()), [], development);
+  const { View } = new FacadeClasses(new Set(engine.tables.keys()), []);
   return { view, facade: new View(view), engine };
 }
 

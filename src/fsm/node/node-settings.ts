@@ -12,6 +12,7 @@ import {
   type FullSettings,
 } from '../../store/facade.js';
 import type { AnyFsmOptions } from '../fsm-options.js';
+import { modeOfOldEntries, withoutMode } from '../old-mode.js';
 import type { ConsensusPlan } from './consensus.js';
 import type { NodeOptions, Release } from './node-types.js';
 import { REAL_RUNTIME, RUNTIME, type Runtime } from './runtime.js';
@@ -37,7 +38,7 @@ export interface NodeSettings {
 
 export type AnyNodeOptions = Release<Tables, Commands<Tables>> & NodeOptions & { readonly [RUNTIME]?: Runtime };
 
-const NODE_OPTIONS = ['consensus', 'log', 'retain', 'clockSkewMax', 'staleAfterMs'];
+const NODE_OPTIONS = ['consensus', 'log', 'retain', 'clockSkewMax', 'staleAfterMs', 'mode'];
 const RELEASE_OPTIONS = ['release', 'subscriptions', 'skipBackfill', 'rebuild'];
 
 /** The options of a store that would give one node other data than the others. */
@@ -58,10 +59,11 @@ export async function nodeSettings(options: AnyNodeOptions): Promise<NodeSetting
   if (!Number.isSafeInteger(release) || release < 1) throw invalid('release', 'a whole number from 1', release);
   if (log === undefined && retain !== undefined) throw invalid('retain', 'left out without `log`: use `keep`', retain);
   checkSubscriptions(subscriptions, log !== undefined);
+  modeOfOldEntries(options.mode);
 
   const plan = log ?? (await memoryPlan());
   nodeFolderOf(plan);
-  const { skipBackfill, ...given } = definitions;
+  const { skipBackfill, ...given } = withoutMode(definitions);
   const retained = log === undefined ? (given.keep ?? DEFAULT_KEEP) : (retain ?? 'all');
   // A majority of the members confirms the leader's clock, so a jump needs no confirmation by the program.
   const defaults = { clockJumpMax: Infinity, ...(runtime && { clock: runtime.clock }) };

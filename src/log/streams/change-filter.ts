@@ -67,8 +67,7 @@ function selection(filter: AnyFilter, known: KnownNames, settings: CallerSetting
   const wanted = (change: AnyChange): boolean => {
     if (tables !== undefined && !tables.includes(change.table)) return false;
     if (kinds !== undefined && !kinds.includes(change.kind)) return false;
-    const isWanted =
-      where === undefined || where(changeForCaller(changeWithKeys(change, settings), settings.development) as never);
+    const isWanted = where === undefined || where(changeForCaller(changeWithKeys(change, settings), settings) as never);
     refusePromise('where', isWanted);
     return isWanted;
   };

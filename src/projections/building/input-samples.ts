@@ -1,4 +1,4 @@
-// The checks of development mode take longer than most folds, so a build makes them only for a sample of its batches.
+// The checks for mistakes take longer than most folds, so a build makes them only for a sample of its batches.
 // See src/projections/README.md#samples-in-a-build.
 
 import type { AnyBatch } from '../../log/batch.js';

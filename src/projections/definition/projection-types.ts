@@ -130,7 +130,7 @@ export interface TableProjection<O extends Tables, S extends Tables, E extends E
   /**
    * The functions that update `tables` for each event and each changed source row; see {@link Folds}.
    *
-   * If a projection's code is not deterministic, a rebuild gives different rows. In development mode, memoir throws
+   * If a projection's code is not deterministic, a rebuild gives different rows. memoir throws
    * `ImpureFold` if the code reads the clock or calls `Math.random`. You get no error if the code depends on the
    * machine's time zone or locale.
    */

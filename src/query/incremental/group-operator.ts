@@ -1,6 +1,5 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { equalPlain } from '../../codecs/values/equality.js';
-import { protect } from '../../codecs/values/protect.js';
 import type { Steps } from '../../platform/async/steps.js';
 import { ALWAYS } from '../checked-query.js';
 import type { Column, Condition, Grouping, MeasureKind, Selection, Value } from '../checked-query.js';
@@ -166,7 +165,7 @@ export class GroupOperator extends Operator<GroupWindow> {
     const row = groupRow(this.#grouping, group);
     if (equalPlain(group.item?.row, row)) return group.item;
     if (!this.#having(row) || !this.isOnPage(row)) return undefined;
-    return { id: group.id, row, value: this.context.development ? protect(row) : Object.freeze(cloneStored(row)) };
+    return { id: group.id, row, value: Object.freeze(cloneStored(row)) };
   }
 }
 

@@ -67,7 +67,7 @@ class LiveMaintainer implements Maintainer {
   constructor(host: MaintainerHost) {
     this.#host = host;
     const schedule = (result: LiveResult): boolean => this.#schedule(result);
-    this.#context = { router: this.#router, development: host.development, schedule };
+    this.#context = { router: this.#router, schedule };
   }
 
   subscribe(query: object, sink: SafeSink<Stamped<unknown>>, equal: Equality<never>): () => void {

@@ -24,7 +24,6 @@ export interface Observer {
 /** What the live results of a store have in common. */
 export interface StoreContext {
   readonly router: Pick<Router, 'add'>;
-  readonly development: boolean;
   readonly schedule: (result: LiveResult) => boolean;
 }
 
@@ -63,10 +62,10 @@ export class LiveResult {
   }
 
   /** Reads the whole result. Rows that equal those of the last one keep their identity. */
-  *start({ router, development, schedule }: StoreContext, run: Run, offset: number): Steps<void> {
+  *start({ router, schedule }: StoreContext, run: Run, offset: number): Steps<void> {
     this.stop();
     this.offset = offset;
-    const context = { router, development, cleanups: this.#cleanups, schedule: () => schedule(this) };
+    const context = { router, cleanups: this.#cleanups, schedule: () => schedule(this) };
     this.#root = operatorFor(context, this.selection, run.view);
     this.#window = yield* this.#root.open([], run);
     const oldValues = new Map(this.items.map(({ id, value }) => [id, value]));

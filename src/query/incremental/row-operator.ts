@@ -69,7 +69,7 @@ class RowOperator extends Operator<RowWindow> {
     super(context, selection, columns, view);
     this.identity = this.tracker.primaryKey;
     this.#capacity = this.end + SPARE_MIN;
-    this.#protect = rowProtector(Reflect.get(view, selection.table) as UntypedTableReader, context.development);
+    this.#protect = rowProtector(Reflect.get(view, selection.table) as UntypedTableReader);
     this.#relations = selection.with.map((included) => ({
       operator: operatorFor(context, included, view),
       keyOf: compileKey(included.from),

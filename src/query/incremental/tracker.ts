@@ -36,8 +36,6 @@ export interface QueryContext {
   readonly cleanups: (() => void)[];
   /** Schedules an update. Returns false if the result already includes the batch that is being routed. */
   schedule(): boolean;
-  /** True if subscribers get copies of Dates and bytes. */
-  readonly development: boolean;
 }
 
 /** Visits the rows whose related rows have changed in a way that the query can see. */

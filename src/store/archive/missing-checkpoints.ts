@@ -101,7 +101,6 @@ async function encodeStateAt(
     definitions,
     unknownFields: new TablesWithUnknownFields(),
     stateHash: false,
-    development: false,
     rules: { ...parts.settings.rules, freezeRows: false },
     onError: () => undefined,
   };

@@ -1,7 +1,7 @@
 import type { EventDefinition } from '../../codecs/definitions/event.js';
 import { toMemoirError, ValueError } from '../../codecs/bytes/value-error.js';
 import { compareKeys } from '../../codecs/keys/key.js';
-import { copyPlain, freezePlain, isPlainObject } from '../../codecs/values/plain-data.js';
+import { copyPlain, isPlainObject } from '../../codecs/values/plain-data.js';
 import { TraversalLimits } from '../../codecs/values/traversal-limits.js';
 import { SYSTEM_TABLES } from '../../codecs/schema/table-roles.js';
 import { MemoirError, show } from '../../platform/errors.js';
@@ -15,7 +15,6 @@ import { refusal, type EventDefinitions } from '../../features/events/emitted-ev
 export interface ReceivingStore {
   readonly engine: Engine;
   readonly events: EventDefinitions;
-  readonly development: boolean;
   readonly head: number;
 }
 
@@ -44,20 +43,16 @@ export function checkReceivedBatch(given: unknown, receiving: ReceivingStore): A
     throw new MemoirError('MetaInvalid', `the meta of batch ${offset} must be a plain object, got ${show(meta)}`, {
       offset,
     });
-  const frozen = <A>(value: A): A => {
-    if (receiving.development) freezePlain(value);
-    return value;
-  };
   try {
     return createBatch({
       offset,
       at: at as number,
       id,
       hasGeneratedId: hasGeneratedId === true,
-      meta: frozen(copyPlain(meta, 'MetaInvalid') as Meta),
-      changes: frozen(changes.map((change) => checkChange(change, offset, receiving))),
-      events: events.length === 0 ? NO_EVENTS : frozen(events.map((event) => checkEvent(event, offset, receiving))),
-      sequences: sequences === undefined ? undefined : frozen(checkSequences(sequences, offset)),
+      meta: copyPlain(meta, 'MetaInvalid') as Meta,
+      changes: changes.map((change) => checkChange(change, offset, receiving)),
+      events: events.length === 0 ? NO_EVENTS : events.map((event) => checkEvent(event, offset, receiving)),
+      sequences: sequences === undefined ? undefined : checkSequences(sequences, offset),
     });
   } catch (error) {
     throw toMemoirError(error, `batch ${offset}`);

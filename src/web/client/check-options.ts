@@ -17,7 +17,6 @@ const OPTIONS: Readonly<Record<string, readonly [string, (value: unknown) => boo
   store: ['a name', (name) => typeof name === 'string' && /^[^\p{Cc}\p{Cs}]+$/u.test(name)],
   keepRefused: ['true or false', (keeps) => typeof keeps === 'boolean'],
   lingerMs: ['a number of milliseconds', (ms) => typeof ms === 'number' && ms >= 0 && ms < 2 ** 31],
-  mode: ["'development' or 'production'", (mode) => mode === 'development' || mode === 'production'],
   onUnassigned: ['a function', isFunction],
   onError: ['a function', isFunction],
 };
@@ -29,6 +28,14 @@ export function checkConnectOptions(options: ConnectOptions<Tables, unknown>): v
     string,
     unknown,
   ][])) {
+    if (path === 'mode')
+      throw new MemoirError(
+        'OptionInvalid',
+        'connect has no option mode: remove it, because every check is always on',
+        {
+          path,
+        },
+      );
     if (!Object.hasOwn(OPTIONS, path))
       throw new MemoirError('OptionInvalid', `connect has no option ${path}: use ${Object.keys(OPTIONS).join(', ')}`, {
         path,

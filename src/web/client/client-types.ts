@@ -73,8 +73,6 @@ export interface ConnectOptions<S extends Tables, C, U extends User = User> {
   readonly keepRefused?: boolean;
   /** How long rows stay synced after the last subscriber of their query has left, in ms. Default: 5,000. */
   readonly lingerMs?: number;
-  /** As for a store: `development` adds checks that find mistakes. Default: `development`. */
-  readonly mode?: 'development' | 'production';
   /**
    * Called with errors that no caller can catch: those that a subscriber or another callback throws, a storage failure,
    * a warning, or the rejection of a command that a closed tab left behind. Default: `console.error`.

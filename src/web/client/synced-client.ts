@@ -70,7 +70,7 @@ export class SyncedClient {
   #logout: Promise<void> | undefined;
 
   constructor(options: AnyOptions) {
-    const { url, tables, user, lingerMs = 5000, mode = 'development' } = options;
+    const { url, tables, user, lingerMs = 5000 } = options;
     this.#tables = tables;
     const onError = (this.#onError = (error: unknown) => void detached(() => reportError(error, options.onError)));
     this.#warn = warnOnce(onError).warn;
@@ -78,7 +78,7 @@ export class SyncedClient {
     const queue = (this.#queue = new CommandQueue(options.keepRefused));
     const commands = (this.#commands = new ClientCommands((options.commands ?? {}) as Commands<Tables>, user));
     const replica = (this.#replica = new ClientReplica({
-      options: { tables, mode, onError },
+      options: { tables, onError },
       queue,
       commands,
       selectionOf: (query) => this.#subscriptions.selectionOf(query),

@@ -67,7 +67,7 @@ export function mirrorTable(
   // Use the generic shape: generated code assumes exact fields, but rows may come from another server release.
   const shape = { kind: 'plain' } as const;
   return {
-    // Development mode validates twice unless both functions are the same.
+    // A write validates twice unless both functions are the same.
     table: withDefinition(given, { ...definition, shape, indexes, validate, normalize: validate, reusesRows: true }),
     name,
     hidden,

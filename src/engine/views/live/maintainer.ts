@@ -34,8 +34,6 @@ export interface Maintainer extends Required<Pick<Listener, 'deliver' | 'reset'>
 export interface MaintainerHost {
   /** The head can be ahead of the batch that is being delivered. */
   readonly log: { readonly head: number };
-  /** True if results must be protected from changes by subscribers. */
-  readonly development: boolean;
   /**
    * A view that pins nothing: without `pin`, it is valid only until a subscriber is called. Its rows are not protected.
    * Undefined if the state is not in memory or has erased values, which is never so at the head.

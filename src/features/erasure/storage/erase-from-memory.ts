@@ -1,5 +1,4 @@
 import type { Row } from '../../../codecs/definitions/index-definition.js';
-import { freezePlain } from '../../../codecs/values/plain-data.js';
 import type { AnyBatch } from '../../../log/batch.js';
 import { guardBatch } from '../../../log/batches/defensive-copies.js';
 import { type Erases, erasesOf } from '../../../log/erasure/erasure-batch.js';
@@ -34,8 +33,7 @@ export function* eraseFromMemory(parts: ErasureParts, redactor: Redactor, offset
   const batch = (old: AnyBatch): AnyBatch => {
     const changed = redactor.batch(old);
     if (changed === old) return old;
-    if (settings.development) freezePlain(changed, settings.rules.readOnlyDates);
-    else guardBatch(changed, settings.rules);
+    guardBatch(changed, settings.rules);
     return changed;
   };
   yield* log.erase(batch, redactor.mayChange);

@@ -30,7 +30,7 @@ export function furtherProjections(parts: ProjectionParts, given: unknown = []):
     if (definitions.some((one) => one.name === name)) for (const table of tables.keys()) others.delete(table);
   const names = new Set(resolveProjections(given, others, new Set(settings.events.keys())).definitions.keys());
   const { tables } = new Engine(new Map(definitions.flatMap((one) => [...one.tables])));
-  const { View } = new FacadeClasses(names, [], settings.development, settings.unlistedTables);
+  const { View } = new FacadeClasses(names, [], settings.unlistedTables);
   return { definitions, tables, View };
 }
 

@@ -4,7 +4,7 @@ import { isRefusedWrite, Rejection, rejectionReason } from '../../../features/co
 import { infoOfCall } from '../../../features/commands/run-once.js';
 import { cloneData, MemoirError, checkCommand } from '../../../core/facade.js';
 import type { ErrorCode, Tables, Transaction, Warn } from '../../../core/facade.js';
-import { DEVELOPMENT_WARN, internalsOf, REQUIRE_CONFIRMATION, RUN_AFTER_REBUILDS } from '../../../store/facade.js';
+import { internalsOf, REQUIRE_CONFIRMATION, RUN_AFTER_REBUILDS, WARN } from '../../../store/facade.js';
 import { ProblemError } from '../http/problems.js';
 import { EventLoader } from './event-loader.js';
 import type { Executed, Job, Work } from './executor.js';
@@ -40,7 +40,7 @@ export class StoreExecutor {
     this.#onError = onError;
     this.#nameFields = nameFields;
     this.#loader = new EventLoader(store, onError);
-    this.#warn = internalsOf(store)[DEVELOPMENT_WARN]?.();
+    this.#warn = internalsOf(store)[WARN];
   }
 
   /** The time that the next transaction gets. Uses a dry run, since a store does not expose its `clock`. */
@@ -113,7 +113,7 @@ export class StoreExecutor {
   }
 }
 
-/** @param warn undefined in production */
+/** @param warn undefined for a store that memoir has not created */
 function handlerWork({ command, input, call, record }: Job, warn: Warn | undefined): Work {
   // Clone a recorded input for each run, since a handler may mutate it and then run again.
   const inputOfRun = () => (record === undefined ? input : cloneData(input));

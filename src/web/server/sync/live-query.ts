@@ -73,11 +73,7 @@ export class LiveQuery {
     const meter = new QueryMeter(this.#parts, this.#charge);
     this.#charge.add(this.#compiledBytes);
     this.#parts.reader.states.countRun();
-    yield* this.#result.start(
-      { router: this.#inbox, development: false, schedule },
-      new Run(view, meter),
-      position.offset,
-    );
+    yield* this.#result.start({ router: this.#inbox, schedule }, new Run(view, meter), position.offset);
     this.#readCost = meter.steps;
     return yield* this.#encode();
   }
