@@ -28,6 +28,7 @@ import { CommandGuard } from './command-guard.js';
 import { DefinitionGate } from './definition-gate.js';
 import { EntryApplier, type EntryApplierParts } from './entry-applier.js';
 import type { AnyFsmOptions } from './fsm-options.js';
+import { modeOfOldEntries, withoutMode } from './old-mode.js';
 import type { FsmParts } from './replicated-fsm.js';
 import { SETUP_COMMANDS, setupCommands } from './setup.js';
 
@@ -57,7 +58,7 @@ export function planMachine(options: AnyFsmOptions, hosting?: Hosting): MachineP
   const { effects, skipBackfill, previous, rebuild: _, record: _r, onInvalid: _o, contiguous: _c, ...rest } = options;
   const isActive = hosting?.release !== undefined;
   const development = options.mode !== 'production';
-  const unrecorded = { ...checkPreviousOptions(previous), mode: options.mode ?? 'development' };
+  const unrecorded = { ...checkPreviousOptions(previous), mode: modeOfOldEntries(options.mode) };
   let now = 0;
   let attached: MachineSetup | undefined;
   const rules = hosting?.release?.rules ?? { ...CURRENT_RULES };
@@ -76,7 +77,7 @@ export function planMachine(options: AnyFsmOptions, hosting?: Hosting): MachineP
   const storeOptions = {
     idWindow: 1,
     drop: DROP_UNDEFINED,
-    ...rest,
+    ...withoutMode(rest),
     ...(isActive && effects !== undefined && { effects }),
     ...unguardedOnError(options),
     stateHash: options.stateHash ?? true,
@@ -118,7 +119,6 @@ function assemble(options: AnyFsmOptions, ofNode: NodeParts, created: Created): 
     hasSameInputs: isActive,
     givesUser: isActive && machine.rules.version >= 1,
     contiguous: options.contiguous ?? false,
-    development: options.mode !== 'production',
     isStrict: machine.isStrict!,
     purityWatch: setup.purityWatch,
     purityCheckEvery: options.checkPurity?.every ?? 0,
@@ -144,12 +144,12 @@ function hostingSettings(
     bare: hosting === undefined ? { lineage: options.lineage } : undefined,
     isHosted: hosting !== undefined,
     rebuild: isActive ? options.rebuild : undefined,
-    watchesPurity: true,
+    watchesPurity: hosting === undefined,
     release: hosting?.release?.number,
   };
 }
 
-const OWN_OPTIONS = ['previous', 'onInvalid', 'contiguous', 'skipBackfill'];
+const OWN_OPTIONS = ['previous', 'onInvalid', 'contiguous', 'skipBackfill', 'mode'];
 
 /** The options of a store that a state machine lacks, and what to do instead. */
 const REFUSED: Readonly<Record<string, string>> = {

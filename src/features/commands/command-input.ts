@@ -25,9 +25,7 @@ interface PurityWatch {
 
 export interface InputEncoding {
   readonly codec: ByteCodec;
-  /** If true, upcasts throw `ImpureFold` when they read a clock or anything else that differs between nodes. */
-  readonly development: boolean;
-  readonly rules: { readonly version: number };
+  readonly rules: { readonly version: number; readonly mode?: string | undefined };
   readonly purityWatch?: PurityWatch | undefined;
 }
 
@@ -43,7 +41,7 @@ export class CommandInputCoder {
    */
   readonly decode: (version: number, bytes: Uint8Array) => unknown;
   readonly #name: string;
-  readonly #development: boolean;
+  readonly #rules: InputEncoding['rules'];
   readonly #current: StoredValueCoder;
   /**
    * Like `#current`, but also runs the Standard Schema, if there is one. That schema runs only where the command is
@@ -64,7 +62,7 @@ export class CommandInputCoder {
     this.version = version;
     this.digest = hashOf(shapeToJson(shapeOf(codec)));
     this.#name = name;
-    this.#development = encoding.development;
+    this.#rules = encoding.rules;
     this.#current = compileCoder(codec, encoding.codec);
     this.#proposed = schema === undefined ? this.#current : valueCoder(schema, encoding.codec);
     this.#upcasts = Array.from({ length: version - 1 }, (_, i) => {
@@ -106,7 +104,8 @@ export class CommandInputCoder {
     const upcasts = this.#upcasts.slice(version - 1);
     const old = upcasts[0]!.coder.decode(bytes);
     const convert = (): unknown => upcasts.reduce<unknown>((input, { to }) => to(input as never), old);
-    const input = this.#development ? purely(`an upcast of ${this.#name} from ${version}`, convert) : convert();
+    const input =
+      this.#rules.mode !== 'production' ? purely(`an upcast of ${this.#name} from ${version}`, convert) : convert();
     // The round trip validates the converted input, and normalizes it like a newly proposed one.
     return this.#current.decode(this.#current.encodeStored(input));
   }

@@ -30,7 +30,7 @@ export interface MachineSettings {
   readonly skipBackfill?: readonly string[] | undefined;
   /** `online` if the active release has the leader build its projections from the log. */
   readonly rebuild?: 'online' | undefined;
-  /** True to warn of impure functions of the program, in development mode. */
+  /** True to warn of impure functions of the program. */
   readonly watchesPurity?: boolean;
   /** True if impure code halts the machine in every mode: it has switched its rules, and no release compares it. */
   readonly isStrict?: () => boolean;
