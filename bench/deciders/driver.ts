@@ -1,6 +1,5 @@
 import { freshFolder } from '../durable/folder.js';
 import type { Order } from '../harness/launch.js';
-import { modeOf } from '../harness/mode.js';
 import { EMMETT } from '../harness/peer-titles.js';
 import { LENGTHS, type Paid, type Peer } from './account.js';
 import { emmettPeer, memoirPeer } from './peers.js';
@@ -52,7 +51,7 @@ const order = JSON.parse(process.argv[2]!) as Order & { readonly peer: string; r
 const figures: Record<string, number> = {};
 for (const length of LENGTHS.filter((one) => one <= order.rows)) {
   const dir = order.part === 'disk' ? freshFolder() : undefined;
-  const peer = await (order.peer === EMMETT ? emmettPeer(dir) : memoirPeer(dir, modeOf(order.peer)));
+  const peer = await (order.peer === EMMETT ? emmettPeer(dir) : memoirPeer(dir));
   figures[length] = await rate(peer, length, order.ms);
 }
 console.log(JSON.stringify({ figures }));

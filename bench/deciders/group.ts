@@ -1,11 +1,11 @@
 import { inTurn, type Group } from '../harness/group.js';
 import { count, digits, table } from '../harness/markdown.js';
-import { EMMETT, MEMOIRS, peerTitle } from '../harness/peer-titles.js';
+import { EMMETT, MEMOIR, peerTitle } from '../harness/peer-titles.js';
 import { prepareEmmett } from '../peers/prepare.js';
 import { LENGTHS } from './account.js';
 
 const PLACES = { memory: 'in memory', disk: 'on disk' };
-const PEERS = [...MEMOIRS, EMMETT];
+const PEERS = [MEMOIR, EMMETT];
 
 export const deciders: Group = {
   prepare: prepareEmmett,

@@ -5,15 +5,14 @@ import { createStore, decideOn, openStore, type Emitter } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 import * as z from 'zod';
 
-import type { Mode } from '../harness/mode.js';
 import { openEmmett } from '../peers/adapters/emmett.js';
 import { account, type Account, type Peer } from './account.js';
 
 const events = { Paid: z.object({ cents: z.int() }) };
 
 /** @param dir undefined for a store in memory */
-export async function memoirPeer(dir: string | undefined, mode: Mode): Promise<Peer> {
-  const options = { events, mode };
+export async function memoirPeer(dir: string | undefined): Promise<Peer> {
+  const options = { events };
   const store: { transact<A>(body: (tx: Emitter<typeof events>) => A): { result: A } | Promise<{ result: A }> } =
     dir === undefined
       ? createStore({ ...options, keep: 'all' })

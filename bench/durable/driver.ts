@@ -1,7 +1,6 @@
 import type { Order } from '../harness/launch.js';
 import { waitForTurn } from '../harness/lockstep.js';
 import { collect, type Measured } from '../harness/measure.js';
-import { modeOf } from '../harness/mode.js';
 import { SQLITE } from '../harness/peer-titles.js';
 import { PASSES_MAX, warmUp } from '../harness/warm-up.js';
 import type { Row } from '../peers/rows.js';
@@ -53,7 +52,7 @@ function warmCommits(peer: Peer, rows: readonly Row[], writers: number, seconds:
 
 async function commits({ peer, writers, seconds, rows }: DurableOrder): Promise<Measured> {
   const open = (dir: string, fsync: Fsync) =>
-    peer === SQLITE ? sqlitePeer(dir, fsync, writers) : memoirPeer(dir, fsync, modeOf(peer));
+    peer === SQLITE ? sqlitePeer(dir, fsync, writers) : memoirPeer(dir, fsync);
   const all = Array.from({ length: rows }, (_, i) => rowOf(i));
   // Alone, or it would get too few commits done.
   waitForTurn('warm-up');

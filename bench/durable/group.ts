@@ -3,10 +3,10 @@ import { driverCommand, ROOT, rotated, type Sample } from '../harness/launch.js'
 import { runInLockstep } from '../harness/lockstep.js';
 import { digits, shownRatio, table } from '../harness/markdown.js';
 import type { Measured } from '../harness/measure.js';
-import { MEMOIRS, peerTitle, SQLITE } from '../harness/peer-titles.js';
+import { MEMOIR, peerTitle, SQLITE } from '../harness/peer-titles.js';
 import { prepareSqlite } from '../peers/prepare.js';
 
-const PEERS = [...MEMOIRS, SQLITE];
+const PEERS = [MEMOIR, SQLITE];
 const WRITERS = [1, 64];
 
 export const commits: Group = {
@@ -37,6 +37,6 @@ export const commits: Group = {
       ...PEERS.map((peer) => digits(figures.median('perSecond', { peer, writers }))),
       shownRatio(rates('memoir', writers), rates(SQLITE, writers)),
     ]);
-    return table(['synced inserts per second', ...PEERS.map(peerTitle), 'production, × SQLite'], rows);
+    return table(['synced inserts per second', ...PEERS.map(peerTitle), '× SQLite'], rows);
   },
 };

@@ -1,6 +1,5 @@
 import type { Order } from '../harness/launch.js';
 import { collect } from '../harness/measure.js';
-import { modeOf } from '../harness/mode.js';
 import { warmUp } from '../harness/warm-up.js';
 import { rowOf } from '../tasks/rows.js';
 import { readIndexes, watched } from '../tasks/store.js';
@@ -34,7 +33,7 @@ function apply(fsm: Machine, count: number, dataOf: (i: number) => Uint8Array): 
 
 /** Creates and changes rows in a new machine. */
 function pass(peer: string, rows: number) {
-  const fsm = machine(modeOf(peer));
+  const fsm = machine();
   warmedUp.push(fsm);
   const checkNotified = watched(fsm.store);
   // Also in the warm-up, since the first full collection makes V8 discard some compiled code.

@@ -6,11 +6,11 @@ import { measure, rotated, runCommand, type Order, type Sample } from '../harnes
 import { TIMEOUT } from '../harness/lockstep.js';
 import { count, digits, table } from '../harness/markdown.js';
 import type { Measured } from '../harness/measure.js';
-import { MEMDB, MEMOIRS, peerTitle } from '../harness/peer-titles.js';
+import { MEMDB, MEMOIR, peerTitle } from '../harness/peer-titles.js';
 import { MEMDB_MODULES } from '../peers/prepare.js';
 
 const GO_FSM = join(import.meta.dirname, 'dist/go-fsm');
-const PEERS = [...MEMOIRS, MEMDB];
+const PEERS = [MEMOIR, MEMDB];
 /** Under load, raftd delivers about this many entries in a call. */
 const GROUP = 64;
 const COMMANDS = { create: 'create a row', move: 'read, check and change a row' };

@@ -3,7 +3,6 @@ import * as t from 'io-ts';
 import { commandOn, Rejection } from 'memoir/commands';
 import { createFsm } from 'memoir/fsm';
 
-import type { Mode } from '../harness/mode.js';
 import { STATUSES } from '../peers/rows.js';
 import { idOf } from '../tasks/rows.js';
 import { Task, tasksTable } from '../tasks/store.js';
@@ -11,10 +10,9 @@ import { Task, tasksTable } from '../tasks/store.js';
 const tables = { tasks: tasksTable() };
 const command = commandOn(tables);
 
-/** The same state machine as in `go/main.go`, by default in production mode. */
+/** The same state machine as in `go/main.go`. */
 const definitions = {
   tables,
-  mode: 'production',
   commands: {
     create: command(Task, (tx, row) => tx.tasks.insert(row).id),
     move: command(t.strict({ id: t.string, status: t.string, priority: t.number }), (tx, { id, ...to }) => {
@@ -24,8 +22,8 @@ const definitions = {
   },
 } as const;
 
-export function machine(mode: Mode) {
-  const fsm = createFsm({ ...definitions, mode });
+export function machine() {
+  const fsm = createFsm(definitions);
   for (const data of fsm.setupEntries({ at: 0 })) fsm.apply({ index: fsm.appliedIndex + 1, term: 1, data });
   return fsm;
 }

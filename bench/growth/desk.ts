@@ -19,8 +19,7 @@ export const tickets = table(Ticket, {
 export const tables = { users, tickets };
 export const events = { Paid: event(z.object({ sum: z.int() }), { personal: [] }) };
 export const query = queryOn(tables);
-export const production = { mode: 'production' } as const;
-export const definitions = { ...production, tables, events, environment: 'bench' };
+export const definitions = { tables, events, environment: 'bench' };
 
 export type Tx = Pick<Transaction<typeof tables, typeof events>, 'users' | 'tickets'>;
 

@@ -1,5 +1,4 @@
-/** The peers that are memoir in the default mode and in production mode. */
-export const MEMOIRS: readonly string[] = ['memoir-default', 'memoir'];
+export const MEMOIR = 'memoir';
 export const MEMDB = 'go-memdb';
 export const SQLITE = 'better-sqlite3';
 export const UPSERTS = 'sqlite-upserts';
@@ -8,8 +7,6 @@ export const EMMETT = 'emmett';
 export const REPLAY_PEERS: readonly string[] = [SQLITE, UPSERTS, EMMETT];
 
 const TITLES: Readonly<Record<string, string>> = {
-  'memoir-default': 'default mode',
-  memoir: 'production',
   [SQLITE]: 'SQLite',
   [UPSERTS]: 'upserts',
   [EMMETT]: 'Emmett',

@@ -27,7 +27,7 @@ function accountOf(n: number, length: number): string {
 }
 
 export function openBank(log: FileLogOptions): Promise<Bank> {
-  return openStore({ tables, events, log: fileLog(log), mode: 'production' });
+  return openStore({ tables, events, log: fileLog(log) });
 }
 
 /** Commits transactions until the log has this length. */

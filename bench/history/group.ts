@@ -13,7 +13,7 @@ export const history: Group = {
   report(figures) {
     const ms = (name: string) => digits(figures.median(name));
     return table(
-      [`ms, with ${count(figures.sizes.rows)} transactions in a folder`, 'production', 'SQLite'],
+      [`ms, with ${count(figures.sizes.rows)} transactions in a folder`, 'memoir', 'SQLite'],
       [
         ['read a stream of 100 events', ms('stream'), ms('sqlite')],
         ['read 100 versions of a row', ms('history'), ''],

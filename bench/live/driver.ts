@@ -23,7 +23,6 @@ function write(order: LiveOrder): Measured {
   const { rows, others, affected, repeats } = order;
   const store = createStore({
     tables: { tasks: tasksTable() },
-    mode: 'production',
     keep: { batches: 100_000 },
   });
   insertAll(store, rows);

@@ -14,7 +14,7 @@ const stores: TaskStore[] = [];
 function bytesPerRow(rows: number, indexes: Partial<typeof INDEXES>): number {
   const before = bytesInUse();
   const tasks = table(Task, { primaryKey: 'id', indexes: indexes as typeof INDEXES });
-  const store = createStore({ tables: { tasks }, mode: 'production', keep: { batches: 0 } });
+  const store = createStore({ tables: { tasks }, keep: { batches: 0 } });
   stores.push(store);
   insertAll(store, rows, Object.keys(indexes));
   return (bytesInUse() - before) / rows;
@@ -22,7 +22,7 @@ function bytesPerRow(rows: number, indexes: Partial<typeof INDEXES>): number {
 
 /** The memory of a retained update of an indexed field: the row, its batch, and its entries in the history. */
 function bytesPerUpdate(rows: number): number {
-  const store = createStore({ tables: { tasks: tasksTable() }, mode: 'production', keep: 'all' });
+  const store = createStore({ tables: { tasks: tasksTable() }, keep: 'all' });
   stores.push(store);
   insertAll(store, rows);
   const random = randomFrom(7);

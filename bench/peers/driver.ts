@@ -2,7 +2,6 @@ import { pathToFileURL } from 'node:url';
 
 import { waitForTurn } from '../harness/lockstep.js';
 import { bytesInUse, collect, settle } from '../harness/measure.js';
-import { modeOf } from '../harness/mode.js';
 import { SQLITE } from '../harness/peer-titles.js';
 import { warmUp } from '../harness/warm-up.js';
 import { betterSqlite3 } from './adapters/better-sqlite3.js';
@@ -38,7 +37,7 @@ const warmedUp: Run[] = [];
 
 /** Warms a peer up on small stores, and then measures it. */
 async function drive(order: Order): Promise<Measured> {
-  const kind = order.peer === SQLITE ? betterSqlite3 : memoir(order.memoir, modeOf(order.peer));
+  const kind = order.peer === SQLITE ? betterSqlite3 : memoir(order.memoir);
   const make = await kind.open();
   const writes = Math.min(Math.floor(order.rows / 10), order.cap);
   const all = await readRows(order.data, order.rows + 2 * writes);

@@ -32,7 +32,7 @@ export const memdb: Group = {
       shownRatio(figures.values(name, { peer: MEMDB }), figures.values(name, { peer: 'memoir' })),
     ]);
     return table(
-      [`µs, with ${count(figures.sizes.rows)} rows`, ...PEERS.map(peerTitle), `production, times as fast as ${MEMDB}`],
+      [`µs, with ${count(figures.sizes.rows)} rows`, ...PEERS.map(peerTitle), `times as fast as ${MEMDB}`],
       rows,
     );
   },

@@ -41,8 +41,7 @@ async function main(options: Options): Promise<void> {
   const run = { bench: 'peers', smoke, ...originOf(versions), options, mismatches, samples };
   console.error(save(run));
   console.log(report(results));
-  console.log(`\n\`memoir-default\` runs in the default mode, other builds of memoir in production mode.`);
-  console.log(`Measured on ${shownOrigin(run)}.`);
+  console.log(`\nMeasured on ${shownOrigin(run)}.`);
   for (const { peer, workload, rows, round, got, expected, of } of mismatches)
     console.error(
       `${workload} (${rows} rows, round ${round}): the checksum of ${peer} is ${got}, that of ${of} ${expected}`,

@@ -1,6 +1,6 @@
 import { parseArgs } from 'node:util';
 
-import { MEMDB, MEMOIRS, SQLITE } from '../harness/peer-titles.js';
+import { MEMDB, MEMOIR, SQLITE } from '../harness/peer-titles.js';
 import { WORKLOADS } from './workload.js';
 
 /** A build of memoir to measure. */
@@ -21,7 +21,7 @@ export interface Options {
   readonly smoke: boolean;
 }
 
-export const PEERS = [...MEMOIRS, MEMDB, SQLITE];
+export const PEERS = [MEMOIR, MEMDB, SQLITE];
 
 export const USAGE = `npm run bench -- peers [options]
   --rows 100000              rows to load

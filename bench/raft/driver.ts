@@ -34,7 +34,6 @@ const node = await openNode({
       for (const pair of pairs) tx.pairs.put(pair);
     }),
   },
-  mode: 'production',
   log: fileLog({ dir: join(dir, 'state') }),
   consensus: hashicorpRaft({ id, dir: join(dir, 'raft'), address: bootstrap[id]!, bootstrap, binary }),
 });

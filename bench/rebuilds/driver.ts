@@ -18,7 +18,6 @@ const open = (version: number) =>
     log,
     rebuild,
     retain: 'all',
-    mode: 'production',
   });
 
 let paid = 0;

@@ -42,7 +42,6 @@ const open = (release: number) =>
     commands: { pay },
     projections: [totals(release)],
     rebuild: 'online',
-    mode: 'production',
     log: fileLog({ dir: join(dir, 'state') }),
     consensus: hashicorpRaft({
       id,

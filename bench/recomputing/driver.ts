@@ -46,7 +46,6 @@ function open(dir: string, version: number) {
     projections: [balances(version)],
     log,
     clock,
-    mode: 'production',
   });
 }
 

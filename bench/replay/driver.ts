@@ -3,7 +3,6 @@ import { join } from 'node:path';
 
 import { FOLDER } from '../durable/folder.js';
 import type { Order } from '../harness/launch.js';
-import { modeOf } from '../harness/mode.js';
 import { EMMETT, SQLITE, UPSERTS } from '../harness/peer-titles.js';
 import type { Times } from '../harness/warm-up.js';
 import { rebuildWithEmmett, writeEmmett } from '../peers/adapters/emmett.js';
@@ -32,8 +31,8 @@ function replayWithPeer(): Replayed | Promise<Replayed> {
   if (peer === SQLITE) return replaySqlite(file);
   if (peer === UPSERTS) return rebuildWithUpserts(file, REVENUE);
   if (peer === EMMETT) return rebuildWithEmmett(emmettFile, transactions, REVENUE);
-  if (part === 'memory') return replayMemory(transactions, modeOf(peer), isPipeline);
-  return replayFolder(dir, modeOf(peer), isPipeline);
+  if (part === 'memory') return replayMemory(transactions, isPipeline);
+  return replayFolder(dir, isPipeline);
 }
 
 async function replay(): Promise<Times> {

@@ -1,10 +1,10 @@
 import { inTurn, type Group } from '../harness/group.js';
 import { measure } from '../harness/launch.js';
 import { count, digits, table } from '../harness/markdown.js';
-import { MEMOIRS, peerTitle, REPLAY_PEERS } from '../harness/peer-titles.js';
+import { MEMOIR, peerTitle, REPLAY_PEERS } from '../harness/peer-titles.js';
 import { prepareReplayPeers } from '../peers/prepare.js';
 
-const PEERS = [...MEMOIRS, ...REPLAY_PEERS];
+const PEERS = [MEMOIR, ...REPLAY_PEERS];
 
 /** The peers run only the first case. */
 const REPLAY_CASES = {
@@ -14,7 +14,7 @@ const REPLAY_CASES = {
   'a pipeline, from memory': { part: 'memory', isPipeline: true },
 };
 
-const peersOf = (position: number) => (position === 0 ? PEERS : MEMOIRS);
+const peersOf = (position: number) => (position === 0 ? PEERS : [MEMOIR]);
 
 export const replay: Group = {
   prepare: prepareReplayPeers,

@@ -5,7 +5,6 @@ import { pipeline, scanBy } from 'memoir/folds';
 import { fileLog } from 'memoir/log/file';
 import * as z from 'zod';
 
-import type { Mode } from '../harness/mode.js';
 import {
   events,
   Order,
@@ -58,8 +57,8 @@ const asPipeline = pipeline({
 
 const definitions = { tables: { orders }, events, projections: [counters] } as const;
 
-const open = (dir: string, mode: Mode) => openStore({ ...definitions, log: fileLog({ dir }), mode });
-const create = (mode: Mode) => createStore({ ...definitions, mode });
+const open = (dir: string) => openStore({ ...definitions, log: fileLog({ dir }) });
+const create = () => createStore(definitions);
 
 type Shop = ReturnType<typeof create> | Awaited<ReturnType<typeof open>>;
 
@@ -84,18 +83,18 @@ async function fill(store: StoreWith<typeof definitions.tables, typeof events>, 
 }
 
 export async function writeMemoir(dir: string, transactions: number): Promise<void> {
-  await using store = await open(dir, 'production');
+  await using store = await open(dir);
   await fill(store, transactions);
   await store.saveSnapshot();
 }
 
-export async function replayFolder(dir: string, mode: Mode, isPipeline: boolean): Promise<Replayed> {
-  await using store = await open(dir, mode);
+export async function replayFolder(dir: string, isPipeline: boolean): Promise<Replayed> {
+  await using store = await open(dir);
   return await replay(store, isPipeline);
 }
 
-export async function replayMemory(transactions: number, mode: Mode, isPipeline: boolean): Promise<Replayed> {
-  using store = create(mode);
+export async function replayMemory(transactions: number, isPipeline: boolean): Promise<Replayed> {
+  using store = create();
   await fill(store, transactions);
   await untilIdle();
   return await replay(store, isPipeline);

@@ -7,15 +7,15 @@ import type { Group } from '../harness/group.js';
 import { driverCommand, ROOT, rotated, runCommand, type Sample } from '../harness/launch.js';
 import { TIMEOUT } from '../harness/lockstep.js';
 import { count, digits, table } from '../harness/markdown.js';
-import { EMMETT, MEMOIRS, peerTitle, REPLAY_PEERS, SQLITE } from '../harness/peer-titles.js';
+import { EMMETT, MEMOIR, peerTitle, REPLAY_PEERS, SQLITE } from '../harness/peer-titles.js';
 import { prepareReplayPeers } from '../peers/prepare.js';
 import { FULL, JSON_LINES, OPENINGS, REPLAYS, SMOKE, type RestartOrder, type Result, type Sizes } from './cases.js';
 import { pathOf, readLines } from './data.js';
 
 /** About Node's default on a large machine, in MiB. */
 const HEAP = 4096;
-const PEERS = [...MEMOIRS, SQLITE];
-const REPLAYERS = [...MEMOIRS, ...REPLAY_PEERS];
+const PEERS = [MEMOIR, SQLITE];
+const REPLAYERS = [MEMOIR, ...REPLAY_PEERS];
 
 type OrderResult = Result & { readonly order: RestartOrder };
 
@@ -34,7 +34,7 @@ export const restart: Group = {
     ]);
     return [
       table([`ms to open ${count(rows)} rows`, ...PEERS.map(peerTitle)], openings),
-      ratioTable(figures, MEMOIRS[0]!),
+      ratioTable(figures),
       `The kill comes ${digits(figures.median('updates'))} updates after the snapshot.`,
       table([`events per second, of ${count(events)}`, ...REPLAYERS.map(peerTitle)], replays),
     ].join('\n\n');
@@ -43,18 +43,18 @@ export const restart: Group = {
 
 /** Events per second. */
 function replayRate(figures: Figures, part: string, peer: string): number {
-  return figures.median('perSecond', { part: MEMOIRS.includes(peer) ? part : 'scan', peer });
+  return figures.median('perSecond', { part: peer === MEMOIR ? part : 'scan', peer });
 }
 
-/** Compares the opening of memoir in one mode with JSON lines. */
-function ratioTable(figures: Figures, peer: string): string {
+/** Compares the opening of memoir with JSON lines. */
+function ratioTable(figures: Figures): string {
   const rows = Object.entries(OPENINGS).map(([part, title]) => {
-    const own = figures.median('ms', { part, peer });
+    const own = figures.median('ms', { part, peer: MEMOIR });
     const baseline = figures.median('ms', { part, peer: JSON_LINES });
-    const stall = figures.median('stallMs', { part, peer });
+    const stall = figures.median('stallMs', { part, peer: MEMOIR });
     return [title, digits(own), digits(baseline), (own / baseline).toFixed(2), digits(stall)];
   });
-  return table(['ms until every index answers', peerTitle(peer), 'JSON lines', 'ratio', 'longest first read'], rows);
+  return table(['ms until every index answers', MEMOIR, 'JSON lines', 'ratio', 'longest first read'], rows);
 }
 
 /** Measures one round. The first one writes the folders for all. */
@@ -63,7 +63,7 @@ function measureRestarts(sizes: Sizes, round: number): readonly Sample[] {
   const openings = measureOpenings(sizes, round);
   const orders = [
     ...REPLAY_PEERS.map((peer) => orderOf('scan', sizes, peer)),
-    ...Object.keys(REPLAYS).flatMap((part) => MEMOIRS.map((peer) => orderOf(part, sizes, peer))),
+    ...Object.keys(REPLAYS).map((part) => orderOf(part, sizes, MEMOIR)),
   ];
   const replays = runAll(orders, round).map(({ order, ms }) => {
     return { order, round, figures: { perSecond: (1000 * order.events) / ms } };
@@ -123,7 +123,7 @@ function run(order: RestartOrder): Result {
 
 /** The prefix of a peer's folders. */
 function writerOf(peer: string): string {
-  if (MEMOIRS.includes(peer)) return 'memoir';
+  if (peer === MEMOIR) return 'memoir';
   return peer === EMMETT ? 'emmett' : 'sqlite';
 }
 

@@ -7,7 +7,7 @@ import { randomFrom } from '../peers/random.js';
 /** Writes the initial data to a log, and then a number of transactions. */
 export type Workload = (log: LogPlan, transactions: number) => Promise<void>;
 
-const OPTIONS = { mode: 'production', clock: () => Date.UTC(2027, 0, 1) } as const;
+const OPTIONS = { clock: () => Date.UTC(2027, 0, 1) } as const;
 const TEXT_LENGTH = 50_000;
 
 /** Changes a counter in a row that also has a text. */

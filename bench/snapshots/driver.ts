@@ -25,7 +25,7 @@ const LOOK_EVERY = 1000;
 const { rows, inFlight, rowsPerTransaction, hasSnapshots } = JSON.parse(process.argv[2]!) as SnapshotsOrder;
 const dir = freshFolder();
 const log = fileLog({ dir, ...(!hasSnapshots && { snapshotEvery: { batches: Number.MAX_SAFE_INTEGER } }) });
-const store = await openStore({ tables: { tasks: tasksTable() }, mode: 'production', log });
+const store = await openStore({ tables: { tasks: tasksTable() }, log });
 
 const snapshotNames = (): string[] => readdirSync(dir).filter((name) => /^snapshot-\d+\.avro$/.test(name));
 const newestSnapshot = (): number => Math.max(...snapshotNames().map((name) => Number(/\d+/.exec(name)![0])));

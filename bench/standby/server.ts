@@ -35,7 +35,6 @@ function rowAfter(write: number): Row {
 
 const store = await openStore({
   tables: { tasks: tasksTable() },
-  mode: 'production',
   log: fileLog({ dir }),
   standby: {
     onChange(state) {

@@ -54,7 +54,7 @@ async function write(store: Tasks, batches: number): Promise<void> {
 }
 
 async function rates(source: string, batches: number): Promise<Measured> {
-  const options = { tables, mode: 'production' } as const;
+  const options = { tables } as const;
   const log = fileLog({ dir: freshFolder(), fsync: 'never' });
   const store =
     source === 'memory'

@@ -1,6 +1,6 @@
 import { Figures } from '../harness/figures.js';
 import { count, rough, table } from '../harness/markdown.js';
-import { MEMDB, MEMOIRS, SQLITE } from '../harness/peer-titles.js';
+import { MEMDB, MEMOIR, SQLITE } from '../harness/peer-titles.js';
 import { MANY } from '../raft/workload.js';
 import { FULL } from '../restart/cases.js';
 import type { Summary } from './published.js';
@@ -8,10 +8,9 @@ import type { Summary } from './published.js';
 /** The groups that the README's table draws on. */
 export const HEADLINE_GROUPS = ['memdb', 'commits', 'tpcc', 'replay', 'restart', 'fsm', 'raft'] as const;
 
-const PEERS = [...MEMOIRS, SQLITE, MEMDB, 'etcd'];
+const PEERS = [MEMOIR, SQLITE, MEMDB, 'etcd'];
 const TPCC_PEERS: Readonly<Record<string, string>> = {
-  'memoir-default': 'development',
-  memoir: 'production',
+  [MEMOIR]: 'memoir',
   [SQLITE]: 'sqlite',
 };
 
@@ -26,7 +25,7 @@ export function headline(groups: Summary['groups']): string {
   const row = (title: string, cellOf: (peer: string) => string) => [title, ...PEERS.map(cellOf)];
   const tpcc = (name: string, peer: string) => of('tpcc').median(name, { part: 'folder', peer: TPCC_PEERS[peer] });
   return table(
-    ['', 'memoir', "with `mode: 'production'`", 'SQLite', 'go-memdb', 'etcd'],
+    ['', 'memoir', 'SQLite', 'go-memdb', 'etcd'],
     [
       row('update a row in memory', (peer) => micros(of('memdb').median('W4a', { peer }))),
       row('get a row in memory', (peer) => micros(of('memdb').median('W5hit', { peer }))),

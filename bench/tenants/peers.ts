@@ -35,7 +35,7 @@ export async function memoirPeer(
   const { postgresLogs } = (await import(`${entries}/stores-postgres.js`)) as typeof StoresInPostgres;
   const tables = { tickets: table(z.object({ id: z.number(), title: z.string() }), { primaryKey: 'id' }) };
   const logs = postgresLogs({ pool, schema: name });
-  const stores = await openStores({ tables, logs, mode: 'production', environment: 'benchmark' });
+  const stores = await openStores({ tables, logs, environment: 'benchmark' });
   for (const tenant of tenants) await stores.create(tenant);
   return {
     name,

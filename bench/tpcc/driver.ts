@@ -7,7 +7,6 @@ import { setImmediate } from 'node:timers/promises';
 import { freshFolder } from '../durable/folder.js';
 import type { Order } from '../harness/launch.js';
 import { collect } from '../harness/measure.js';
-import type { Mode } from '../harness/mode.js';
 import { openMemoir } from './memoir.js';
 import { FULL, population, SMOKE } from './population.js';
 import { openSqlite } from './sqlite.js';
@@ -15,7 +14,7 @@ import { columnsOf, NAMES } from './tables.js';
 import { isRead, requests } from './workload.js';
 
 interface TpccOrder extends Order {
-  readonly peer: Mode | 'sqlite';
+  readonly peer: 'memoir' | 'sqlite';
   /** For each phase, the number of transactions in flight. */
   readonly phases: readonly number[];
   readonly smoke: boolean;
@@ -27,7 +26,7 @@ const order = JSON.parse(process.argv[2]!) as TpccOrder;
 const { part, peer, phases, smoke, checksTables = false, rows: transactions } = order;
 const scale = smoke ? SMOKE : FULL;
 const dir = part === 'folder' ? freshFolder() : undefined;
-const db = peer === 'sqlite' ? openSqlite(dir) : await openMemoir(peer, dir);
+const db = peer === 'sqlite' ? openSqlite(dir) : await openMemoir(dir);
 const nextRequest = requests(scale);
 let answers = 0;
 

@@ -4,8 +4,7 @@ import type { Order, Sample } from '../harness/launch.js';
 import { digits, shownRatio, size, table } from '../harness/markdown.js';
 
 const PEERS: Readonly<Record<string, string>> = {
-  development: 'default mode',
-  production: 'production',
+  memoir: 'memoir',
   sqlite: 'SQLite',
 };
 

@@ -5,7 +5,6 @@ import { setImmediate } from 'node:timers/promises';
 import { createStore, openStore, type DurableStore, type Transaction, type View } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 
-import type { Mode } from '../harness/mode.js';
 import { checkConsistency } from './consistency.js';
 import { DISTRICTS, INFO_FIELDS, tables, w, type NamedRow, type Tables } from './tables.js';
 import {
@@ -25,8 +24,8 @@ import {
 const ROWS_PER_LOAD = 1000;
 
 /** A store in memory or in a folder. */
-export async function openMemoir(mode: Mode, dir: string | undefined): Promise<Database> {
-  const options = { tables, mode };
+export async function openMemoir(dir: string | undefined): Promise<Database> {
+  const options = { tables };
   const durable = dir === undefined ? undefined : await openStore({ ...options, log: fileLog({ dir }) });
   // Its results are awaited, so a store in memory can have the same type.
   const store = durable ?? (createStore({ ...options, keep: { batches: 100_000 } }) as unknown as DurableStore<Tables>);

@@ -30,21 +30,20 @@ export function onError(error: unknown): void {
 export type App = Awaited<ReturnType<typeof openApp>>;
 
 export async function openApp(
-  { dir, mode, environment, secret, tokens, codeVersion }: Config,
+  { dir, isDeployed, environment, secret, tokens, codeVersion }: Config,
   log: LogPlan = fileLog({ dir }),
   standby: StandbyOptions | false = false,
 ) {
   const store = await openStore({
     ...schema,
     log,
-    mode,
     environment, // if you add effects, such as emails, a staging copy of this log does not send them
     codeVersion,
     // The sender of a webhook retries for days, so `store.run` remembers ids for longer than the API does.
     retention: { idMs: 7 * 24 * 3_600_000 },
     outcomeBytesMax: outcomeOptions.limits.outcomeBytesPerStore,
     // During a deploy, the old process still has the folder.
-    ...(standby ? { standby } : { waitForLock: mode === 'production' ? 30_000 : 0 }),
+    ...(standby ? { standby } : { waitForLock: isDeployed ? 30_000 : 0 }),
     onError,
   });
   try {

@@ -19,7 +19,7 @@ const MACHINE_VARIABLES = [
 export function withCodeVersion<C extends Config>(config: C): C {
   const project = join(import.meta.dirname, '..');
   // A bundle can lie anywhere, so the folder above it need not be the project. Give it a `codeVersion` of your own.
-  if (config.mode === 'development' || !existsSync(join(project, 'package.json'))) return config;
+  if (!config.isDeployed || !existsSync(join(project, 'package.json'))) return config;
   const ownPaths = ['.env', 'data', 'tls'].map((name) => join(import.meta.dirname, name));
   const folders = [config.dir, process.env['DEPLOY_DIR'], process.env['TLS_DIR']].filter((path) => path !== undefined);
   const codeVersion = deployedCodeVersion({

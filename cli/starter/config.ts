@@ -2,7 +2,8 @@ import { existsSync, realpathSync } from 'node:fs';
 import { join, sep } from 'node:path';
 
 export interface Config {
-  readonly mode: 'development' | 'production';
+  /** False in development, true in production and staging. */
+  readonly isDeployed: boolean;
   readonly environment: string;
   readonly dir: string;
   readonly host: string;
@@ -21,7 +22,7 @@ export function developmentConfig(env = process.env): Config {
   if (env['NODE_ENV'] === 'production' || (env['APP_ENV'] ?? 'development') !== 'development')
     throw new Error('This script is only for development, but NODE_ENV or APP_ENV names another environment.');
   return {
-    mode: 'development',
+    isDeployed: false,
     environment: 'development',
     dir: DEVELOPMENT_DIR,
     host: '127.0.0.1',
@@ -42,7 +43,7 @@ export function deployedConfig(env = process.env): Config {
   if (existsSync(DEVELOPMENT_DIR) && (dir + sep).startsWith(realpathSync.native(DEVELOPMENT_DIR) + sep))
     throw new Error(`DATA_DIR must be outside ${DEVELOPMENT_DIR}, which holds disposable development data.`);
   return {
-    mode: 'production',
+    isDeployed: true,
     environment: APP_ENV,
     dir,
     host: HOST,

@@ -20,7 +20,7 @@ const COUNTERS = 250;
 /** Opens the bank in a folder, which retains all its events. */
 function openBank(dir: string) {
   const log = fileLog({ dir });
-  return openStore({ tables: {}, events, projections: [accounts], log, mode: 'production' });
+  return openStore({ tables: {}, events, projections: [accounts], log });
 }
 
 /** Runs the demo; `say` receives each line of output. */

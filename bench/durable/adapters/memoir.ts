@@ -1,15 +1,13 @@
 import { openStore } from 'memoir';
 import { fileLog } from 'memoir/log/file';
 
-import type { Mode } from '../../harness/mode.js';
 import { readIndexes, tasksTable, watched } from '../../tasks/store.js';
 import type { Fsync, Peer } from '../peer.js';
 
 /** memoir with a strict codec, two unique keys, history, a subscriber of `changes` and a live query. */
-export async function memoirPeer(dir: string, fsync: Fsync, mode: Mode): Promise<Peer> {
+export async function memoirPeer(dir: string, fsync: Fsync): Promise<Peer> {
   const store = await openStore({
     tables: { tasks: tasksTable() },
-    mode,
     log: fileLog({ dir, fsync }),
     onError: (error: unknown) => {
       throw error;

@@ -10,14 +10,14 @@ import { serve, sessionTables } from 'memoir/server';
 import { filter, firstValueFrom } from 'rxjs';
 import * as z from 'zod';
 
-import { fill, production, query, retitle, tables, ticket } from '../desk.js';
+import { fill, query, retitle, tables, ticket } from '../desk.js';
 import { repeat, steps, timed, times, type SideOf } from '../side.js';
 
 const commands = { add: commandOn(tables)(z.int(), (tx, id) => void tx.tickets.insert(ticket(id)), { allow: true }) };
 
 /** A server with some tickets. Its clients call the handler, without a socket. */
 async function served(count: number) {
-  const store = await fill(createStore({ ...production, tables: { ...tables, ...sessionTables() } }), count);
+  const store = await fill(createStore({ tables: { ...tables, ...sessionTables() } }), count);
   const handler = serve(store, {
     commands,
     access: { tickets: { read: true }, users: { read: true } },
@@ -30,7 +30,7 @@ async function served(count: number) {
       request.headers.set('user', id);
       return handler(request);
     };
-    return connect({ ...production, url: 'http://127.0.0.1/', fetch, tables, commands, user: { id }, ...options });
+    return connect({ url: 'http://127.0.0.1/', fetch, tables, commands, user: { id }, ...options });
   };
   return { store, newClient };
 }

@@ -6,7 +6,6 @@ import { createFsm } from 'memoir/fsm';
 import { sessionTables } from 'memoir/server';
 import * as z from 'zod';
 
-import { production } from '../desk.js';
 import { steps, timed, times, type SideOf } from '../side.js';
 
 const TIMEOUT_MS = 60_000;
@@ -20,7 +19,7 @@ const heartbeat = command(z.int(), (tx, id) => {
 });
 
 const newMachine = () =>
-  createFsm({ ...production, tables: { jobs, ...sessionTables() }, commands: { heartbeat, timeOut }, lineage: 'jobs' });
+  createFsm({ tables: { jobs, ...sessionTables() }, commands: { heartbeat, timeOut }, lineage: 'jobs' });
 
 /** A machine with n jobs, each of which has a timeout and the id of its first entry. */
 function running(n: number) {

@@ -4,7 +4,7 @@ import { createStore, table, type PageToken, type View } from 'memoir';
 import * as queries from 'memoir/query';
 import * as z from 'zod';
 
-import { inMemory, production, query, retitle } from '../desk.js';
+import { inMemory, query, retitle } from '../desk.js';
 import { steps, timed, times, type Pair, type SideOf } from '../side.js';
 
 export const liveJoin: SideOf = async (n) => {
@@ -58,7 +58,7 @@ type Sales = View<{ sales: typeof sales }>;
 /** Times two ways to read n sales of three years. They must give the same answer. */
 function reads(count: number, byQuery: () => (db: Sales) => unknown, byHand: () => (db: Sales) => unknown): Pair {
   const sideOf = (newRead: typeof byQuery) => (n: number) => {
-    const store = createStore({ ...production, tables: { sales } });
+    const store = createStore({ tables: { sales } });
     const sale = (id: number) => {
       const at = new Date(Date.UTC(2024, 0, 1, (id * 7919) % (3 * 365 * 24)));
       return { id, shop: id % 37, item: id % 101, state: ['new', 'paid', 'sent'][id % 3]!, at, sum: id % 500 };

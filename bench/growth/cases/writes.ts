@@ -4,12 +4,12 @@ import { createStore, projection, table, type Projection } from 'memoir';
 import * as folds from 'memoir/folds';
 import * as z from 'zod';
 
-import { commitAll, fill, inMemory, production, retitle, tables, tickets, users } from '../desk.js';
+import { commitAll, fill, inMemory, retitle, tables, tickets, users } from '../desk.js';
 import { steps, timed, times, type Pair, type SideOf } from '../side.js';
 
 export const topN: SideOf = async (n) => {
   const best = folds.topN({ name: 'best', of: { tickets }, index: 'byHours', n });
-  const store = await fill(createStore({ ...production, tables, projections: [best] }), n + 500);
+  const store = await fill(createStore({ tables, projections: [best] }), n + 500);
   return {
     measure: steps(500, (i) => store.transact((tx) => tx.tickets.update(n + (i % 500), { hours: 2 * n + 500 + i }))),
     check() {
@@ -30,7 +30,7 @@ async function joined(n: number) {
     primaryKey: 'id',
     select: ({ id }, { team }) => ({ id, team }),
   });
-  const store = await fill(createStore({ ...production, tables, projections: [teams] }), n);
+  const store = await fill(createStore({ tables, projections: [teams] }), n);
   const read = () =>
     store.read((db) => Array.from(db.tickets.scan('byUser', { prefix: [0] }), ({ id }) => db.teams.get(id)?.team));
   const visit = (i: number) => store.transact((tx) => tx.users.update(0, { lastSeen: i + 1 }));
@@ -48,7 +48,7 @@ export const join: Pair = [
 
 /** Three of four updates change a field that the projection does not read. */
 const updatesWith = (totals: Projection) => async (n: number) => {
-  const store = await fill(createStore({ ...production, tables, projections: [totals] }), n);
+  const store = await fill(createStore({ tables, projections: [totals] }), n);
   const update = (i: number) =>
     store.transact((tx) => tx.tickets.update(i % n, i % 4 === 0 ? { hours: n + i } : { title: `Title ${i}` }));
   return { measure: steps(2000, update) };
@@ -104,7 +104,7 @@ const logins = table(z.object({ id: z.int(), until: z.number() }), { primaryKey:
 export const expiry: SideOf = (n) => ({
   async measure() {
     let now = Date.now();
-    using store = createStore({ ...production, tables: { users, logins }, clock: () => now });
+    using store = createStore({ tables: { users, logins }, clock: () => now });
     await commitAll(store, 10, (tx, batch) =>
       times(n / 10, (i) => tx.logins.insert({ id: 10 * i + batch, until: now + 1 })),
     );

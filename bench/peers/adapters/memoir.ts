@@ -5,14 +5,12 @@ import * as t from 'io-ts';
 import type * as MemoirModule from 'memoir';
 import type { ByteCodec, VerifiedSnapshot } from 'memoir';
 
-import type { Mode } from '../../harness/mode.js';
 import { mix, type Held, type Peer, type PeerKind, type Reader, type Seen, type Update } from '../peer.js';
 import { STATUSES, type Row } from '../rows.js';
 
-/** The functions of a build, its codec for Avro, and the mode of its stores. */
+/** The functions of a build, and its codec for Avro. */
 type Memoir = Pick<typeof MemoirModule, 'createStore' | 'table' | 'readSnapshot'> & {
   readonly avro: ByteCodec;
-  readonly mode: Mode;
 };
 
 const Task = t.strict({
@@ -25,7 +23,7 @@ const Task = t.strict({
   tags: t.readonlyArray(t.string),
 });
 
-function makeStore({ createStore, table, avro, mode }: Memoir, snapshot?: VerifiedSnapshot) {
+function makeStore({ createStore, table, avro }: Memoir, snapshot?: VerifiedSnapshot) {
   const tasks = table(Task, {
     primaryKey: 'id',
     indexes: { byName: { on: ['namespace', 'name'], unique: true }, byStatus: ['status'], byPriority: ['priority'] },
@@ -33,7 +31,6 @@ function makeStore({ createStore, table, avro, mode }: Memoir, snapshot?: Verifi
   return createStore({
     tables: { tasks },
     codec: avro,
-    mode,
     // A run writes millions of batches, and measures a store whose memory stays level.
     keep: { batches: 100_000 },
     ...(snapshot !== undefined && { snapshot }),
@@ -49,12 +46,12 @@ type TaskView = ReturnType<TaskStore['now']>;
  *
  * @param entry the path of a build, so that two builds can be compared
  */
-export function memoir(entry: string, mode: Mode): PeerKind {
+export function memoir(entry: string): PeerKind {
   return {
     async open() {
       const index = (await import(pathToFileURL(entry).href)) as typeof MemoirModule;
       const { avro } = (await import(pathToFileURL(join(dirname(entry), 'avro.js')).href)) as { avro: ByteCodec };
-      const module = { ...index, avro, mode };
+      const module = { ...index, avro };
       return () => new MemoirPeer(module, makeStore(module));
     },
   };

@@ -62,10 +62,9 @@ const asPipeline = pipeline({
     ),
 });
 
-function optionsOf(folder: string, { peer }: RestartOrder) {
+function optionsOf(folder: string) {
   // A restart opens the original folder. In a copy, memoir would verify the whole log.
-  const log = fileLog({ dir: pathOf(folder), isCopy: false });
-  return { log, mode: peer === 'memoir' ? 'production' : 'development' } as const;
+  return { log: fileLog({ dir: pathOf(folder), isCopy: false }) };
 }
 
 function* groups<A>(count: number, itemOf: (i: number) => A): Iterable<readonly A[]> {
@@ -74,7 +73,7 @@ function* groups<A>(count: number, itemOf: (i: number) => A): Iterable<readonly 
 }
 
 async function writeEvents(order: RestartOrder): Promise<void> {
-  await using store = await openStore({ events, ...optionsOf('memoir-events', order) });
+  await using store = await openStore({ events, ...optionsOf('memoir-events') });
   for (const group of groups(order.events, eventOf)) {
     appendLines('events', group);
     await Promise.all(group.map(({ data }) => store.transact((tx) => void tx.emit('Paid', data))));
@@ -82,7 +81,7 @@ async function writeEvents(order: RestartOrder): Promise<void> {
 }
 
 async function writeRows(order: RestartOrder): Promise<void> {
-  await using store = await openStore({ tables, ...optionsOf('memoir-snapshot', order) });
+  await using store = await openStore({ tables, ...optionsOf('memoir-snapshot') });
   for (const group of groups(order.rows, rowOf)) {
     appendLines('rows', group);
     await store.transact((tx) => group.forEach((row) => tx.tasks.insert(row)));
@@ -93,7 +92,7 @@ async function writeRows(order: RestartOrder): Promise<void> {
 /** Updates rows until the store begins its next snapshot: then it has the most batches to apply after a kill. */
 async function writeUpdates(order: RestartOrder): Promise<void> {
   cpSync(pathOf('memoir-snapshot'), pathOf('memoir-killed'), { recursive: true });
-  const store = await openStore({ tables, ...optionsOf('memoir-killed', order) });
+  const store = await openStore({ tables, ...optionsOf('memoir-killed') });
   const snapshots = () => readdirSync(pathOf('memoir-killed')).filter((name) => name.includes('snapshot'));
   const known = new Set(snapshots());
   const updatesMax = Math.max(order.rows, 100_000);
@@ -114,7 +113,7 @@ export const memoir: Peer = {
   },
   async open(order) {
     const begin = performance.now();
-    const store = await openStore({ tables, ...optionsOf('copy', order) });
+    const store = await openStore({ tables, ...optionsOf('copy') });
     const { tasks } = store.now();
     const firsts = INDEXES.map((index) => {
       const start = performance.now();
@@ -125,7 +124,7 @@ export const memoir: Peer = {
     return { ms, stallMs, answer: [...firsts.map(({ id }) => id), checksumOfTasks(tasks.scan())] };
   },
   async replay(order) {
-    const store = await openStore({ events, ...optionsOf('copy', order) });
+    const store = await openStore({ events, ...optionsOf('copy') });
     async function foldChanges(): Promise<Iterable<Payment>> {
       const totals = new Map<string, Payment>();
       const batches = store.changes({ from: 1 }).pipe(take(order.events));

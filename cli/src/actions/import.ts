@@ -140,20 +140,18 @@ async function readRows(
 async function copyInMemory(program: Program, stored: StoredLog, hasLog: boolean): Promise<AnyStore<Tables, Events>> {
   const { library, toWrite } = program;
   const { memoir } = library;
-  const settings = { ...toWrite, mode: 'production' } as const;
-  if (!hasLog) return memoir.createStore(settings);
+  if (!hasLog) return memoir.createStore(toWrite);
   const log = await stored.toRead(library);
   const reader = await memoir.openStore({
     ...definitionsToRead(program, stored),
     log,
     readOnly: true,
-    mode: 'production',
     keep: { batches: 1 },
   });
   try {
     const { codec } = log;
     const snapshot = await memoir.readSnapshot(await reader.snapshot().toBytes(), { codec });
-    return memoir.createStore({ ...settings, snapshot, codec });
+    return memoir.createStore({ ...toWrite, snapshot, codec });
   } finally {
     await reader.close();
   }

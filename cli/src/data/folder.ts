@@ -50,7 +50,7 @@ export class Folder implements StoredLog {
     const plan = library.files.fileLog({ dir: this.dir, snapshotEvery: { batches: Number.MAX_SAFE_INTEGER } });
     const log = { ...plan, runsEffects: false, recordsRetention: false };
     try {
-      return await library.memoir.openStore({ ...toWrite, log: { ...log, ...this.ofSet }, mode: 'production' });
+      return await library.memoir.openStore({ ...toWrite, log: { ...log, ...this.ofSet } });
     } catch (error) {
       return explainLocked(error);
     }

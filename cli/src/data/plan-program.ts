@@ -12,7 +12,7 @@ export function planProgram(program: Program, given: LogPlan, options: PlanOptio
   const { checkProjections = false } = options;
   const log = rebuildBytesMax === undefined ? given : withRebuildLimit(given, rebuildBytesMax);
   const planWith = (codec: LogPlan['codec']): Promise<ReleasePlan> =>
-    library.memoir.planRelease({ ...toPlan, ...builds, checkProjections, log: { ...log, codec }, mode: 'production' });
+    library.memoir.planRelease({ ...toPlan, ...builds, checkProjections, log: { ...log, codec } });
   if (!('join' in log)) return planWith(library.avro);
   // The size of a batch depends on the codec. A program that has written Avro to a shared log must still use it.
   return planWith(library.memoir.json).catch((error: unknown) => {

@@ -340,7 +340,6 @@ export class Source {
       ...this.#definitions,
       ...options,
       readOnly: true,
-      mode: 'production',
       onError: (error: unknown) => this.#terminal.warn(`memoir: ${messageOf(error)}`),
     });
   }

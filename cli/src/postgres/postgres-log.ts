@@ -143,7 +143,7 @@ export class PostgresLog implements StoredLog {
     });
     const log = { ...plan, runsEffects: false, recordsRetention: false };
     const definitions = plan.writers === 'many' ? { ...toPlan, ...toWrite } : toWrite;
-    const store = await library.memoir.openStore({ ...definitions, log, mode: 'production', expiry: 'transactions' });
+    const store = await library.memoir.openStore({ ...definitions, log, expiry: 'transactions' });
     if (store.role === 'writer') return store;
     await store.close();
     throw this.#lockedError('a process that has just started');
@@ -171,7 +171,7 @@ export class PostgresLog implements StoredLog {
   /** Opening a store records its release and runs its upgrades, which the running processes would have to follow. */
   async #checkSameRelease({ library, toPlan }: Program): Promise<void> {
     const log = await this.toRead(library);
-    const { changes, problems } = await library.memoir.planRelease({ ...toPlan, log, mode: 'production' });
+    const { changes, problems } = await library.memoir.planRelease({ ...toPlan, log });
     if (changes.length + problems.length === 0) return;
     const differences = [...changes.map(({ description }) => description), ...problems].join('; ');
     const message = `other processes may write to ${this.label}, so --definitions must be those of their release`;

@@ -43,7 +43,6 @@ export async function openApp<K extends Consensus>(config: Config, consensus: Co
     effects: createEffects(run),
     consensus,
     log: fileLog({ dir: join(config.dir, 'state') }),
-    mode: config.mode,
     environment: config.environment,
     codeVersion: config.codeVersion,
     onError,

@@ -4,9 +4,9 @@ import { onError } from './app.ts';
 import type { NodeConfig } from './node-config.ts';
 
 /** With BACKUP_URL, uploads the node's folder every second. A node never restores it: its peers send what it lacks. */
-export async function backUpNode({ mode, id, dir, environment }: NodeConfig) {
+export async function backUpNode({ isDeployed, id, dir, environment }: NodeConfig) {
   const url = process.env['BACKUP_URL'];
-  if (mode !== 'production' || !url) return undefined;
+  if (!isDeployed || !url) return undefined;
   const { startBackup } = await import('memoir/s3');
   return startBackup({ dir: join(dir, 'state'), url: `${url}/${id}`, environment, onError });
 }

@@ -6,7 +6,7 @@ import { prepare } from '../../src/sql/prepare.js';
 
 /** Runs statements on a store in memory with some rows. */
 export function sqlOn(tables: Tables, rows: Readonly<Record<string, readonly object[]>>) {
-  const store = createStore({ tables, mode: 'production' });
+  const store = createStore({ tables });
   store.transact((tx) => {
     for (const [name, all] of Object.entries(rows)) for (const row of all) tx[name]!.insert(row);
   });

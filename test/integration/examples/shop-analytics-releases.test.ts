@@ -49,8 +49,7 @@ it(
     const connectionString = await createDatabase();
     const script = await buildProgram('test/support/processes/shop-process.ts');
     const log = postgresLog({ connectionString, name: 'shop' });
-    const optionsOf = (release: Release) =>
-      ({ tables, events, projections: releases[release], log, mode: 'production' }) as const;
+    const optionsOf = (release: Release) => ({ tables, events, projections: releases[release], log }) as const;
     const all = shopEvents(COUNT + LIVE_EVENTS);
     const history = Array.from({ length: COUNT / PER_BATCH }, (_, i) => all.slice(i * PER_BATCH, (i + 1) * PER_BATCH));
     const started: TestProcess[] = [];

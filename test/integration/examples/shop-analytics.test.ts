@@ -21,7 +21,7 @@ it('the views of the shop outlast a kill, a restart, a restore, an erasure and a
   const all = shopEvents(COUNT);
   const errors: unknown[] = [];
   const onError = (error: unknown) => errors.push(error);
-  const options = { tables, events, onError, retain: 'all', keep: { batches: 100 }, mode: 'production' } as const;
+  const options = { tables, events, onError, retain: 'all', keep: { batches: 100 } } as const;
   const logIn = (name: string) => fileLog({ dir: join(folder, name) });
   const open = (name: string, sessions = visits()) =>
     openStore({ ...options, projections: [traffic, sessions, sales], log: logIn(name) });

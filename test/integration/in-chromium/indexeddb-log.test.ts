@@ -92,7 +92,7 @@ it('refuses options that it does not know, and an empty name', () => {
 });
 
 it('accepts writes while it builds a projection online', async () => {
-  const options = { tables: { orders }, log: indexedDbLog({ name: 'online' }), mode: 'production' } as const;
+  const options = { tables: { orders }, log: indexedDbLog({ name: 'online' }) } as const;
   const before = await openStore(options);
   const rows = Array.from({ length: 60 }, (_, id) => ({ id, buyer: 'ada', cents: 1 }));
   await Promise.all(rows.map((row) => before.transact((tx) => tx.orders.insert(row))));

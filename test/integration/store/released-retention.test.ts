@@ -25,7 +25,7 @@ describe.each([
     const dir = testFolder();
     cpSync(join(root, 'test/compatibility/golden', name), dir, { recursive: true });
     const log = fileLog({ dir, fsync: 'never', segmentBytes: 10_000, snapshotEvery: { batches: 50_000 } });
-    await using store = await openStore({ tables: { ...tables, counters }, log, mode: 'production', ...options });
+    await using store = await openStore({ tables: { ...tables, counters }, log, ...options });
     const count = () => store.transact((tx) => void tx.counters.put({ id: 0, n: tx.nextId('n') }));
     for (let done = 0; done < batches + 3000; done += 1000) {
       await Promise.all(Array.from({ length: 1000 }, count));

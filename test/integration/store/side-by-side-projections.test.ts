@@ -10,7 +10,7 @@ it.each(['one', 'many'] as const)('answers every read of a rolling deploy with w
   const log = postgresLog({ connectionString: await createDatabase(), name: 'shop', writers, takeoverMs: 3000 });
   const errors: unknown[] = [];
   const onError = (error: unknown) => void errors.push(error);
-  const base = { tables: { orders }, log, rebuild: 'online', mode: 'production', onError } as const;
+  const base = { tables: { orders }, log, rebuild: 'online', onError } as const;
   const open = (projections: readonly Projection[]) => openStore({ ...base, projections: projections as [] });
   const running: { store: Awaited<ReturnType<typeof open>>; names: readonly string[] }[] = [];
   let count = 0;

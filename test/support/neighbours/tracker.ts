@@ -62,7 +62,7 @@ const isMember = (user: { id: string }) => ({ $has: { members: { user: user.id }
  * batches, of which few are in memory.
  */
 export async function serveTracker(dir: string, ticketCount: number) {
-  const options = { events, mode: 'production', keep: { batches: 100 }, retain: 'all' } as const;
+  const options = { events, keep: { batches: 100 }, retain: 'all' } as const;
   const store = await openStore({ tables: { ...tables, ...sessionTables() }, log: fileLog({ dir }), ...options });
   await store.transact((tx) => {
     for (let id = 0; id < PROJECTS; id++) {

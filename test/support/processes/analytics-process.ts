@@ -7,7 +7,7 @@ import { emitAll, shopEvents } from '../stores/shop-events.js';
 
 const all = shopEvents(Number(process.argv[3]));
 const log = fileLog({ dir: process.argv[2]! });
-const store = await openStore({ tables, events, projections, log, retain: 'all', mode: 'production' });
+const store = await openStore({ tables, events, projections, log, retain: 'all' });
 const queue = all.values();
 
 async function write(): Promise<void> {

@@ -32,7 +32,7 @@ const Task = t.strict({
   note: t.string,
 });
 const tables = { tasks: table(Task, { primaryKey: 'id' }) };
-const options = { tables, mode: 'production', history: { batches: 0 }, keep: { batches: BATCHES } } as const;
+const options = { tables, history: { batches: 0 }, keep: { batches: BATCHES } } as const;
 
 function rowOf(i: number): t.TypeOf<typeof Task> {
   const [id, name] = [`t${i % 10}`, `task ${i}`];

@@ -29,7 +29,7 @@ const root = mkdtempSync(join(tmpdir(), 'memoir-'));
 async function open(name: string) {
   const definitions = (hasFeatures ? features : { tables }) as typeof features;
   const log = fileLog({ dir: join(root, name), fsync: 'never' });
-  const store = await openStore({ ...definitions, mode: 'production', log });
+  const store = await openStore({ ...definitions, log });
   await store.transact((tx) => {
     for (const rows of [tx.boards, tx.cards, tx.comments, tx.labels])
       for (let i = 0; i < 25; i++)

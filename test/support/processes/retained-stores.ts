@@ -7,7 +7,7 @@ import { table } from '../../../src/entries/index.js';
 import { fileLogs, openStores } from '../../../src/entries/stores.js';
 
 const tables = { notes: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
-const teams = await openStores({ tables, logs: fileLogs({ dir: process.argv[2]! }), idleMs: 0, mode: 'production' });
+const teams = await openStores({ tables, logs: fileLogs({ dir: process.argv[2]! }), idleMs: 0 });
 const rows: WeakRef<object>[] = [];
 for (const id of ['a', 'b', 'c', 'd']) {
   await teams.create(id);

@@ -21,7 +21,6 @@ const store = await openStore({
   events,
   projections: releases[release],
   log: postgresLog({ connectionString, name: 'shop' }),
-  mode: 'production',
   onError: (error) => say(`error ${messageOf(error)}`),
 });
 say('open');

@@ -47,7 +47,7 @@ console.error = (error: Error & { reason?: string; code?: string }) => {
 };
 
 async function open() {
-  const config = { ...developmentConfig({}), mode: 'production', dir } as const;
+  const config = { ...developmentConfig({}), isDeployed: true, dir } as const;
   if (starter === 'single') {
     const { store, handler } = await single.openApp(config);
     return { store, handler, close: () => store.close() };

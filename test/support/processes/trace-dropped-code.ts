@@ -8,7 +8,7 @@ import { createStore, table } from '../../../src/entries/index.js';
 
 const Task = t.strict({ id: t.string, status: t.string, priority: t.number });
 const tasks = table(Task, { primaryKey: 'id', indexes: { byStatus: ['status'], byPriority: ['priority'] } });
-const store = createStore({ tables: { tasks }, mode: 'production' });
+const store = createStore({ tables: { tasks } });
 store.changes().subscribe(() => {});
 store.transact((tx) => {
   for (let i = 0; i < 2000; i++) tx.tasks.insert({ id: `t${i}`, status: `s${i % 5}`, priority: i });

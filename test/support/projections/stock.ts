@@ -52,7 +52,7 @@ export function stockOf({
     by: 'qty',
     measures: { skus: count() },
   });
-  return { tables: {}, events, projections: [levels, sizes], mode: 'production' } as const;
+  return { tables: {}, events, projections: [levels, sizes] } as const;
 }
 
 /** The level of an article, which the dependent projection must have too, or the reason for which it is refused. */

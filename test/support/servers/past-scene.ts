@@ -38,8 +38,7 @@ export class PastScene {
   constructor(seed: number) {
     this.#random = new TestRandom(seed);
     const history = this.#random.bool(0.3) ? { history: { batches: 3 } } : {};
-    const mode = this.#random.bool(0.5) ? 'production' : 'development';
-    this.store = createStore({ tables: this.#drawTables(), mode, ...history });
+    this.store = createStore({ tables: this.#drawTables(), ...history });
     this.#rules = perTable((name) => this.#drawRule(name, 3));
     this.access = perTable((name) => ({ read: whereOf(this.#rules[name]), past: true }));
     const relations = perTable((name) => {

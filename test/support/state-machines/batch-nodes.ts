@@ -39,7 +39,7 @@ export const commands = {
   }),
 };
 
-export const definitions = { tables, events, commands, mode: 'production', personalMeta: [] } as const;
+export const definitions = { tables, events, commands, personalMeta: [] } as const;
 
 export type BatchNode = ClusterNode<typeof tables, typeof commands, typeof events>;
 

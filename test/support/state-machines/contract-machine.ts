@@ -20,7 +20,6 @@ type Options = { contiguous?: boolean; stateHash?: boolean; lineage?: string };
 export function create(fault: () => number = () => 0, options: Options = {}) {
   return createFsm({
     tables: { ...tables, ...sessionTables() },
-    mode: 'production',
     onInvalid: 'skip',
     ...options,
     commands: {

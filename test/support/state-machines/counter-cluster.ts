@@ -22,7 +22,6 @@ export function createCounters(fault: () => number = () => 0, options = {}) {
     tables: { ...tables, ...sessionTables() },
     lineage: 'counters',
     ...options,
-    mode: 'production',
     history: { batches: 50 },
     keep: { batches: 50 },
     commands: {

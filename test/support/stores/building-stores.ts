@@ -13,7 +13,6 @@ import { centsIn, holdBuild, orders, spent } from './online-rebuilds.js';
 export const errors: unknown[] = [];
 export const base = {
   tables: { orders },
-  mode: 'production',
   projectionPast: 'recorded',
   onError: (error: unknown) => void errors.push(error),
 } as const;

@@ -26,7 +26,7 @@ export function invoiceReleases(log: LogPlan, bytes: number) {
       tables: { invoices: table(row, { primaryKey: 'id' }) },
       on: { Issued: (tx, { data: { id } }) => void tx.invoices.put({ id, text: textOf(id), total }) },
     });
-    return { events, projections: [invoices], log, retain: 'all', mode: 'production', onError } as const;
+    return { events, projections: [invoices], log, retain: 'all', onError } as const;
   }
 
   const open = (version: number, options: object = {}) =>

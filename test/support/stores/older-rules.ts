@@ -4,7 +4,7 @@ import { MACHINE, type MachineSettings } from '../../../src/features/state-machi
 /** Options that make a store that of a state machine while it applies entries of 0.12, which had these rules. */
 export function olderRules(rules: Partial<OutcomeRules>): object {
   const machine: MachineSettings = {
-    rules: { ...CURRENT_RULES, version: 0, ...rules },
+    rules: { ...CURRENT_RULES, version: 0, mode: (rules.version ?? 0) < 3 ? 'development' : undefined, ...rules },
     lineage: undefined,
     attach: () => undefined,
     halt: (problem) => {

@@ -83,7 +83,6 @@ export function counted(pipe: Pipe) {
 interface Options {
   readonly events?: typeof events;
   readonly projections?: readonly ReturnType<typeof totalsOf>[];
-  readonly mode?: 'development' | 'production';
   readonly keep?: { readonly batches: number };
 }
 

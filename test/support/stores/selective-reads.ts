@@ -46,7 +46,6 @@ const filter = fc.record({
 export const histories = fc.record({
   periods: fc.tuple(period, period),
   filters: fc.array(filter, { minLength: 3, maxLength: 3 }),
-  mode: fc.constantFrom('development', 'production'),
   keep: fc.constantFrom({ batches: 3 }, { batches: 1000 }),
 });
 
@@ -54,9 +53,9 @@ type ValueOf<A> = A extends fc.Arbitrary<infer Value> ? Value : never;
 type History = ValueOf<typeof histories>;
 
 /** Writes a history, and opens the log again with the second release. */
-export async function openHistory(log: LogPlan, { periods, mode, keep }: History): Promise<Store> {
+export async function openHistory(log: LogPlan, { periods, keep }: History): Promise<Store> {
   const open = async (release: object) =>
-    (await openStore({ ...release, log, mode, keep, retain: 'all' } as never)) as unknown as Store;
+    (await openStore({ ...release, log, keep, retain: 'all' } as never)) as unknown as Store;
   for (const [i, release] of [first, second].entries()) {
     const store = await open(release);
     await writePeriod(store, Object.keys(release.tables), Object.keys(release.events), periods[i]!);

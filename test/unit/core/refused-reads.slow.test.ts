@@ -62,7 +62,7 @@ describe('a read through the store in a body', () => {
     await using stored = await openStore({ tables, events, log: new MemoryMedium().plan() });
     const pending = stored.transact((tx) => tx.stock.put({ id: 'ink', n: 1 }));
     const withLog = OF_THE_PAST.test(name) ? [] : [await shop().fork(), stored];
-    for (const store of [shop(), shop({ mode: 'production' }), ...withLog] as unknown as Shop[]) {
+    for (const store of [shop(), ...withLog] as unknown as Shop[]) {
       store.with((tx) => {
         const before = read(store);
         tx.prices.put({ id: 'pen', n: 1 });
@@ -188,26 +188,22 @@ describe('a read through the store in a fold', () => {
   const FAILED = { code: 'ProjectionFailed', cause: expect.objectContaining(UNTRACKED) };
 
   it.each(READS)('throws in a transaction, in the background and in the past: %s', async (_, read) => {
-    for (const mode of ['development', 'production']) {
-      const store: Shop = shop({ mode, projections: [reading(() => read(store))], onError() {} });
-      expect(() => sell(store)).toThrow(expect.objectContaining({ projection: 'sales' }));
-      expect(() => read(store)).not.toThrow();
-    }
-    const source = shop({ mode: 'production', onError() {} });
+    const store: Shop = shop({ projections: [reading(() => read(store))], onError() {} });
+    expect(() => sell(store)).toThrow(expect.objectContaining({ projection: 'sales' }));
+    expect(() => read(store)).not.toThrow();
+    const source = shop({ onError() {} });
     const sales = reading(() => read(source));
     sell(source);
     await expect(source.project(sales)).rejects.toMatchObject(FAILED);
     await expect(readAt(source, 2, (db) => db.sales.size, { projections: [sales] })).rejects.toMatchObject(FAILED);
   });
 
-  it('allows a view that was opened before, another store, and the entries of 0.12', () => {
-    // In development, opening any view in a fold is refused as impure, because it reads the clock.
-    const mode = 'production';
-    const other = shop();
-    const store: Shop = shop({ mode, projections: [reading(() => [before.stock.size, other.now().stock.size])] });
+  it('allows a view that was opened before, and the entries of 0.12', () => {
+    const store: Shop = shop({ projections: [reading(() => before.stock.size)] });
     const before = store.now();
-    expect(sell(store).changes).toMatchObject([{ after: { id: '[1,1]' } }]);
-    const older: Shop = shop({ mode, projections: [reading(() => older.now().stock.size)], ...olderRules({}) });
+    expect(sell(store).changes).toMatchObject([{ after: { id: '1' } }]);
+    const rules = olderRules({ mode: 'production' });
+    const older: Shop = shop({ projections: [reading(() => older.now().stock.size)], ...rules });
     expect(sell(older).changes).toMatchObject([{ after: { id: '1' } }]);
   });
 });

@@ -94,7 +94,7 @@ describe.each(CHANGES)('a machine that differs in %s', (_, text, change) => {
   });
 
   it('takes over through a snapshot, at the same index as all others', async () => {
-    const { log, leader } = started({ mode: 'production' });
+    const { log, leader } = started();
     const early = await restoredFrom(leader, machine(change));
     log.add(leader);
     const next = await restoredFrom(leader, machine(change));
@@ -204,7 +204,7 @@ describe("with onInvalid: 'skip', an addition that is used too early", () => {
   });
 });
 
-describe.each(['development', 'production'])('a command halts the machine (%s) if it', (mode) => {
+describe('a command halts the machine if it', () => {
   const caught = command(Note, (tx, row) => {
     try {
       return tx.notes.insert(row);
@@ -214,16 +214,16 @@ describe.each(['development', 'production'])('a command halts the machine (%s) i
   });
 
   it('writes to a table that the log has not recorded', async () => {
-    const { log, leader } = started({ mode, commands: { caught } });
-    const upgraded = await restoredFrom(leader, machine({ mode, commands: { caught }, tables: { notes } }));
+    const { log, leader } = started({ commands: { caught } });
+    const upgraded = await restoredFrom(leader, machine({ commands: { caught }, tables: { notes } }));
     log.run(leader, 'caught', { id: 'n' });
     log.expectHalt(upgraded, 'uses the table notes, which the log has not recorded');
   });
 
   it('writes a row that an unrecorded index refuses', async () => {
-    const { log, leader } = started({ mode });
+    const { log, leader } = started();
     const byOwner = jobsWith({ indexes: { o: { by: ({ owner }: z.infer<typeof Job>) => [owner] } } });
-    const upgraded = await restoredFrom(leader, machine({ mode, tables: { jobs: byOwner } }));
+    const upgraded = await restoredFrom(leader, machine({ tables: { jobs: byOwner } }));
     log.run(leader, 'add', { id: 'x', kind: 'x' });
     log.expectHalt(upgraded, 'uses the index jobs.o, which the log has not recorded');
   });

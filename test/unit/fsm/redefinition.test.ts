@@ -51,9 +51,9 @@ it('compares no source text', () => {
   log.expectAgreement(leader, machine(filtered(({ net }) => net > 0)));
 });
 
-describe.each(['development', 'production'])('a conversion (%s)', (mode) => {
+describe('a conversion', () => {
   const converting = (owner: () => string, options: Changes = {}) =>
-    machine({ mode, migrate: { jobs: { 2: (job: object) => ({ ...job, owner: owner() }) } }, ...options });
+    machine({ migrate: { jobs: { 2: (job: object) => ({ ...job, owner: owner() }) } }, ...options });
 
   it('with an impure step fails, and changes nothing', async () => {
     const { leader } = started();
@@ -68,7 +68,7 @@ describe.each(['development', 'production'])('a conversion (%s)', (mode) => {
 
   it('with an impure step of an event fails', async () => {
     const see = commandOn({ jobs }, seen)(Note, (tx, row) => void tx.emit('Seen', row, { stream: 's' }));
-    const options = { mode, commands: { see }, streamsAsState: true };
+    const options = { commands: { see }, streamsAsState: true };
     const { log, leader } = started(options);
     expect(log.run(leader, 'see', { id: 'n' }).status).toBe('accepted');
     log.add(leader);

@@ -20,57 +20,54 @@ const book = commandOn(tables)(z.int(), (tx, amount) => {
   return cents;
 });
 
-describe.each([{ mode: 'development' }, { mode: 'production', codec: avro }] as const)(
-  'an id in $mode mode',
-  (given) => {
-    function bank() {
-      const fsm = createFsm({ tables, commands: { book }, ...given });
-      const run = (cents: number, id?: string, at = 0) =>
-        fsm.apply({ index: fsm.appliedIndex + 2, term: 1, data: fsm.encode('book', cents, { id, at }) });
-      return { fsm, run };
+describe.each([{}, { codec: avro }] as const)('an id with the options of case %#', (given) => {
+  function bank() {
+    const fsm = createFsm({ tables, commands: { book }, ...given });
+    const run = (cents: number, id?: string, at = 0) =>
+      fsm.apply({ index: fsm.appliedIndex + 2, term: 1, data: fsm.encode('book', cents, { id, at }) });
+    return { fsm, run };
+  }
+
+  it('gets the first result for a day, also after a restore', async () => {
+    const [first, restored] = [bank(), bank()];
+    expect(first.run(100, 'p')).toMatchObject({ status: 'accepted', value: 100 });
+    await restored.fsm.restore(await bytesOf(first.fsm));
+    for (const { run } of [first, restored]) {
+      expect(run(1)).toMatchObject({ value: 101 });
+      expect(run(100, 'p', DAY_MS - 1)).toMatchObject({ status: 'accepted', value: 100, repeated: true });
+      expect(run(100, 'p', DAY_MS + 1)).toMatchObject({ status: 'accepted', value: 201 });
     }
+    expect(restored.fsm.stateHash()).toBe(first.fsm.stateHash());
+  });
 
-    it('gets the first result for a day, also after a restore', async () => {
-      const [first, restored] = [bank(), bank()];
-      expect(first.run(100, 'p')).toMatchObject({ status: 'accepted', value: 100 });
-      await restored.fsm.restore(await bytesOf(first.fsm));
-      for (const { run } of [first, restored]) {
-        expect(run(1)).toMatchObject({ value: 101 });
-        expect(run(100, 'p', DAY_MS - 1)).toMatchObject({ status: 'accepted', value: 100, repeated: true });
-        expect(run(100, 'p', DAY_MS + 1)).toMatchObject({ status: 'accepted', value: 201 });
-      }
-      expect(restored.fsm.stateHash()).toBe(first.fsm.stateHash());
+  it('gets the first rejection', () => {
+    const { run } = bank();
+    run(-5, 'p');
+    run(100);
+    expect(run(-5, 'p')).toMatchObject({
+      status: 'rejected',
+      code: 'Overdrawn',
+      data: { cents: -5 },
+      repeated: true,
     });
+  });
 
-    it('gets the first rejection', () => {
-      const { run } = bank();
-      run(-5, 'p');
-      run(100);
-      expect(run(-5, 'p')).toMatchObject({
-        status: 'rejected',
-        code: 'Overdrawn',
-        data: { cents: -5 },
-        repeated: true,
-      });
-    });
+  it('is refused for another input', () => {
+    const { run } = bank();
+    run(1, 'p');
+    expect(run(2, 'p')).toMatchObject({ status: 'rejected', code: 'Conflict' });
+  });
 
-    it('is refused for another input', () => {
-      const { run } = bank();
-      run(1, 'p');
-      expect(run(2, 'p')).toMatchObject({ status: 'rejected', code: 'Conflict' });
-    });
+  it('gives an empty machine the current rules', () => {
+    const { fsm, run } = bank();
+    run(1, 'p');
+    expect(fsm.encode('book', 1)[0]).toBe(10);
+  });
 
-    it('gives an empty machine the current rules', () => {
-      const { fsm, run } = bank();
-      run(1, 'p');
-      expect(fsm.encode('book', 1)[0]).toBe(10);
-    });
-
-    it.each([{ id: '' }, { id: 7 }, { id: null }, { Id: 'p' }, null])('is refused in the options %o', (options) => {
-      expect(() => bank().fsm.encode('book', 1, options as never)).toThrow(withCode('OptionInvalid'));
-    });
-  },
-);
+  it.each([{ id: '' }, { id: 7 }, { id: null }, { Id: 'p' }, null])('is refused in the options %o', (options) => {
+    expect(() => bank().fsm.encode('book', 1, options as never)).toThrow(withCode('OptionInvalid'));
+  });
+});
 
 it('an id needs the session tables', () => {
   expect(() => machine().encode('put', { id: 'a', n: 1 }, { id: 'p' })).toThrow('sessionTables()');

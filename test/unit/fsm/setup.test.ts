@@ -86,7 +86,7 @@ describe('event streams in `streamsAsState`', () => {
   });
 
   it('replicate a long stream in several entries, which may be repeated or arrive out of order', async () => {
-    const leader = payingMachine({ ...ON, mode: 'production' });
+    const leader = payingMachine(ON);
     const id = 'a'.repeat(900);
     for (let i = 0; i < 300; i++) propose([leader], 'pay', { id, cents: 1 });
     const nodes = [leader, await restoredFrom(leader, payingMachine(ON))];

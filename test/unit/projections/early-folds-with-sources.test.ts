@@ -58,14 +58,13 @@ function sell(tx: Tx): number | undefined {
 const sellTwice = (tx: Tx) => [sell(tx), sell(tx)];
 
 describe.each([
-  ['fold', 'transact', 'development', fold],
-  ['fold', 'transact', 'production', fold],
-  ['fold', 'transactAsync', 'production', fold],
-  ['pipeline', 'transact', 'production', piped],
-  ['pipeline', 'transactAsync', 'development', piped],
-] as const)('a %s with a lookup table, in the body of %s in %s', (_, method, mode, definition) => {
+  ['fold', 'transact', fold],
+  ['fold', 'transactAsync', fold],
+  ['pipeline', 'transact', piped],
+  ['pipeline', 'transactAsync', piped],
+] as const)('a %s with a lookup table, in the body of %s', (_, method, definition) => {
   function setUp() {
-    const store = createStore({ mode, tables, events, projections: [definition], clock: () => 0 });
+    const store = createStore({ tables, events, projections: [definition], clock: () => 0 });
     store.transact(fill);
     const run = async (body: (tx: Tx) => unknown) => await store[method as 'transactAsync'](body as never);
     return { store, run };

@@ -70,13 +70,12 @@ const move = (tx: Pick<Tx, 'emit'>, sku: string, qty: number) => void tx.emit('M
 
 describe.each(
   Object.keys(KINDS).flatMap((kind) => [
-    [kind, 'transact', 'development'],
-    [kind, 'transact', 'production'],
-    [kind, 'transactAsync', 'development'],
+    [kind, 'transact'],
+    [kind, 'transactAsync'],
   ]),
-)('a %s of events, in the body of %s in %s', (kind, method, mode) => {
+)('a %s of events, in the body of %s', (kind, method) => {
   function setUp() {
-    const store = create(KINDS[kind]!, { mode });
+    const store = create(KINDS[kind]!);
     store.transact((tx) => [move(tx, 'a', 2), move(tx, 'b', 9), tx.notes.insert({ id: 1, qty: 0 })]);
     const run = async (body: (tx: Tx) => unknown) => await store[method as 'transactAsync'](body as never);
     return { store, run };

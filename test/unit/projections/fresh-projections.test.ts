@@ -24,13 +24,9 @@ const order = (id: number) => ({ id, customer: 'ada', until: 10 });
 const refusal = (projection: string): Error =>
   expect.objectContaining({ code: 'OptionInvalid', reason: 'ReadAfterWrite', projection });
 
-describe.each([
-  ['transact', 'development'],
-  ['transact', 'production'],
-  ['transactAsync', 'production'],
-] as const)('the body of %s in %s', (method, mode) => {
+describe.each(['transact', 'transactAsync'] as const)('the body of %s', (method) => {
   function setUp(options: object = {}) {
-    const store = createStore({ ...definitions, mode, clock: () => 0, ...options });
+    const store = createStore({ ...definitions, clock: () => 0, ...options });
     store.transact((tx) => [tx.customers.insert({ id: 'ada' }), tx.orders.insert(order(1))]);
     return async (body: (tx: Tx) => unknown) => (await store[method as 'transactAsync'](body as never)).result;
   }

@@ -115,8 +115,8 @@ function inBlocks() {
   return sharedLog(() => Promise.resolve(medium.open()), { name: 'test' });
 }
 
-describe.each(['development', 'production'] as const)('in %s, an unchanged value is the same object', (mode) => {
-  const options = { mode, tables: { jobs } };
+describe('an unchanged value is the same object', () => {
+  const options = { tables: { jobs } };
 
   it('in a transaction, and in a build from the batches in memory, also once they are encoded', async () => {
     using store = createStore({ ...options, projections });
@@ -178,7 +178,7 @@ describe.each(['development', 'production'] as const)('in %s, an unchanged value
       tables: { seen },
       on: { changes: { notes: (_, { before, after }) => void changed.push(before && before.note !== after!.note) } },
     });
-    using store = createStore({ mode, tables: { notes }, projections: [watching] });
+    using store = createStore({ tables: { notes }, projections: [watching] });
     for (const n of [1, 2]) store.transact((tx) => tx.notes.put({ id: 'a', n, note: { text: undefined } }));
     expect(changed.at(-1)).toBe(false);
   });

@@ -17,11 +17,9 @@ describe('stores with equal definitions', () => {
     expect(coder).toHaveBeenCalledTimes(1);
   });
 
-  it('keep their rows apart while they write at once, in any mode and with any codec', async () => {
+  it('keep their rows apart while they write at once, with any codec', async () => {
     const { tables } = itemsWith({ owner: z.string() }, { indexes: { byOwner: ['owner'] } });
-    const releases = [avro, json].flatMap((codec) =>
-      ['development', 'production'].map((mode) => ({ tables, codec, mode })),
-    );
+    const releases = [avro, avro, json, json].map((codec) => ({ tables, codec }));
     const writeAndRead = async (release: (typeof releases)[number], n: number) => {
       const folder = releaseFolder(n % 2 === 0);
       const rows = Array.from({ length: 100 }, (_, i) => ({ id: `${100 + i}`, owner: `tenant${n}`.repeat(1 + i) }));

@@ -55,9 +55,9 @@ it('names the table or event, and the field, that a log cannot encode', async ()
   expect(store.head).toBe(0);
 });
 
-describe.each(['development', 'production'] as const)('in %s, JSON.stringify gives', (mode) => {
+describe('JSON.stringify gives', () => {
   it('the rows of a scan', () => {
-    const store = createStore({ tables, mode });
+    const store = createStore({ tables });
     store.transact((tx) => [tx.orders.insert(order), tx.visits.insert({ id: 'v', at: new Date(0) })]);
     const { orders, visits } = store.now();
     expect(JSON.parse(JSON.stringify([orders.scan(), visits.scan(), orders.scan({ gt: ['a'] })]))).toEqual([
@@ -68,14 +68,14 @@ describe.each(['development', 'production'] as const)('in %s, JSON.stringify giv
   });
 
   it('the rows of a scan after a write of an asynchronous transaction', async () => {
-    await createStore({ tables, mode }).transactAsync(async (tx) => {
+    await createStore({ tables }).transactAsync(async (tx) => {
       tx.orders.insert(await Promise.resolve(order));
       expect(JSON.stringify(tx.orders.scan())).toBe(JSON.stringify([order]));
     });
   });
 
   it('the events of a stream', () => {
-    const store = createStore({ events: { Ordered: Order }, mode });
+    const store = createStore({ events: { Ordered: Order } });
     const { result } = store.transact((tx) => {
       tx.emit('Ordered', order, { stream: 'a' });
       return JSON.stringify(tx.stream('a').read());
@@ -85,7 +85,7 @@ describe.each(['development', 'production'] as const)('in %s, JSON.stringify giv
   });
 
   it.each([0, 1])('an empty object in an entry under version %i of the outcome rules', (version) => {
-    const store = createStore({ tables, events: { Ordered: Order }, mode, ...olderRules({ version }) });
+    const store = createStore({ tables, events: { Ordered: Order }, ...olderRules({ version }) });
     const { result } = store.transact((tx) => {
       tx.orders.insert(order);
       tx.visits.insert({ id: 'v', at: new Date(0) });
@@ -96,14 +96,14 @@ describe.each(['development', 'production'] as const)('in %s, JSON.stringify giv
   });
 
   it('an error for an asynchronous read', () => {
-    const store = createStore({ events: { Ordered: Order }, mode });
+    const store = createStore({ events: { Ordered: Order } });
     const { signal } = new AbortController();
     for (const read of [store.stream('a').read({ signal }), store.steps({ signal })])
       expect(() => JSON.stringify(read)).toThrow('Array.fromAsync');
   });
 
   it('an error for a scan whose view is closed', () => {
-    const view = createStore({ tables, mode }).now();
+    const view = createStore({ tables }).now();
     const scan = view.orders.scan();
     view.close();
     expect(() => JSON.stringify(scan)).toThrow(expect.objectContaining({ code: 'ViewClosed' }));

@@ -1,4 +1,4 @@
-// In production mode too, rows are frozen however they have entered a store.
+// Rows are frozen however they have entered a store.
 import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
@@ -20,7 +20,7 @@ import { olderRules } from '../../support/stores/older-rules.js';
 
 const Note = t.strict({ id: t.number, text: t.string, tags: t.array(t.strict({ name: t.string })) });
 const tables = { notes: table(Note, { primaryKey: 'id' }) };
-const options = { tables, mode: 'production' } as const;
+const options = { tables } as const;
 const note = (id: number, text = 'first') => ({ id, text, tags: [{ name: 'a' }] });
 
 interface Writable {
@@ -63,14 +63,14 @@ describe('a write', () => {
   });
 
   it('does not freeze its row in an entry of 0.12 without the rule', () => {
-    const store = createStore({ ...options, ...olderRules({ freezeRows: false }) });
+    const store = createStore({ ...options, ...olderRules({ freezeRows: false, mode: 'production' }) });
     expect(Object.isFrozen(store.transact((tx) => tx.notes.insert(note(1))).result)).toBe(false);
   });
 
-  it('has none of the other checks of development mode, but copies bytes', () => {
+  it('copies bytes', () => {
     const scans = table(t.strict({ id: t.number, at: date, image: bytes }), { primaryKey: 'id' });
     const store = createStore({ ...options, tables: { scans } });
-    const given = Object.defineProperty({ id: 0, at: new Date(0), image: Uint8Array.of(1) }, 'id', { get: () => 1 });
+    const given = { id: 1, at: new Date(0), image: Uint8Array.of(1) };
     const row = store.transact((tx) => tx.scans.insert(given)).result;
     row.image.fill(5);
     expect(Object.isFrozen(row)).toBe(true);

@@ -1,4 +1,4 @@
-// Stored Dates are read-only in every mode, however they have entered a store.
+// Stored Dates are read-only, however they have entered a store.
 import { firstValueFrom } from 'rxjs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import * as z from 'zod';
@@ -92,7 +92,7 @@ describe('a stored Date', () => {
     expectReadOnlyDates(stored());
   });
 
-  it('needs no copy of its row in development mode', () => {
+  it('needs no copy of its row', () => {
     const indexed = new Set<unknown>();
     const byDue = {
       by: (row: z.infer<typeof Loan>) => {
@@ -115,12 +115,12 @@ describe('a stored Date', () => {
   });
 });
 
-describe.each([{ mode: 'development' }, { mode: 'production' }] as const)('with %j, Dates are read-only', (mode) => {
-  const options = { tables, events, ...mode };
+describe('Dates are read-only', () => {
+  const options = { tables, events };
 
   it('after a write, but not in the row of the caller or of the callback of update', () => {
     const given = loan(1);
-    createCoreStore({ tables, ...mode }).transact((tx) => {
+    createCoreStore({ tables }).transact((tx) => {
       expectReadOnlyDates(tx.loans.insert(given), tx.loans.update(1, { due: new Date(2) }));
       tx.loans.update(1, (row) => {
         expectMutableDates(given, row);
@@ -267,7 +267,7 @@ describe.each([{ mode: 'development' }, { mode: 'production' }] as const)('with 
     const access = { loans: { read: true, past: true }, days: { read: true } } as const;
     const handler = serve(store, { commands, access, authenticate: () => ({ user }) });
     const fetch: typeof globalThis.fetch = (url, init) => handler(new Request(url, init));
-    const client = connect({ url: 'http://localhost/', fetch, tables, commands, user, ...mode });
+    const client = connect({ url: 'http://localhost/', fetch, tables, commands, user });
     onTestFinished(async () => {
       await client.close();
       handler.close();

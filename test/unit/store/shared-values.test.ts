@@ -18,8 +18,6 @@ const loan = (no: number) => ({ shelf: 'a', no, due: new Date(0), scan: Uint8Arr
 const lent = () => ({ due: new Date(0), tags: ['x'] });
 const meta = () => ({ actor: 'ada', at: new Date(0), path: ['p'] });
 
-type Mode = 'development' | 'production';
-
 /** Changes all that can be changed in a value. */
 function scribble(value: unknown): void {
   if (typeof value !== 'object' || value === null) return;
@@ -32,8 +30,8 @@ function scribble(value: unknown): void {
   if (Array.isArray(value)) Reflect.set(value, 'length', 0);
 }
 
-function filled(mode: Mode) {
-  const store = createStore({ tables: { loans, notes }, events, mode, clock: () => 0, lineage: 'one' });
+function filled() {
+  const store = createStore({ tables: { loans, notes }, events, clock: () => 0, lineage: 'one' });
   const write = (no: number) =>
     store.transact((tx) => [tx.loans.insert(loan(no)), tx.emit('Lent', lent(), { stream: 's' }), tx.nextId('n')], {
       id: `id${no}`,
@@ -51,7 +49,7 @@ function collected(store: Store, options = {}): unknown[] {
   return batches;
 }
 
-describe.each(['development', 'production'] as const)('in %s', (mode) => {
+describe('a value that a store hands out', () => {
   it.each<[string, (store: Store, written: unknown) => unknown]>([
     ['transact', (_, written) => written],
     ['a repeated transaction', (store) => store.transact(() => 0, { id: 'id1' })],
@@ -77,14 +75,14 @@ describe.each(['development', 'production'] as const)('in %s', (mode) => {
       async (store) => store.transactAsync(async (tx) => Promise.resolve(tx.loans.first())),
     ],
   ])('the store stays the same if a caller changes the result of %s', async (_, read) => {
-    const { store, written } = filled(mode);
+    const { store, written } = filled();
     scribble(await read(store, written));
-    expect(contentOf(store)).toEqual(contentOf(filled(mode).store));
+    expect(contentOf(store)).toEqual(contentOf(filled().store));
     store.check();
   });
 
   it('a row is the same object each time it is read, unless it has bytes', () => {
-    const { store } = filled(mode);
+    const { store } = filled();
     store.transact((tx) => tx.notes.insert({ id: 'n', n: 1 }));
     const db = store.now();
     expect(db.notes.get('n')).toBe(db.notes.first());
@@ -92,7 +90,7 @@ describe.each(['development', 'production'] as const)('in %s', (mode) => {
   });
 
   it('an update that changes its row in place is logged', () => {
-    const { store } = filled(mode);
+    const { store } = filled();
     store.transact((tx) => tx.notes.insert({ id: 'n', n: 1 }));
     const { changes } = store.transact((tx) => {
       tx.loans.update(['a', 1], (row) => {
@@ -109,9 +107,9 @@ describe.each(['development', 'production'] as const)('in %s', (mode) => {
   });
 
   it('the batch that `compensate` gets is not the stored one', () => {
-    const { store } = filled(mode);
+    const { store } = filled();
     store.undo(2, { compensate: (_, batch) => scribble(batch) });
-    expect(store.batch(2)).toEqual(filled(mode).store.batch(2));
+    expect(store.batch(2)).toEqual(filled().store.batch(2));
   });
 
   it('a value projection keeps its initial value, and logs a fold that changes the value in place', () => {
@@ -125,7 +123,7 @@ describe.each(['development', 'production'] as const)('in %s', (mode) => {
     });
     initial.ids.push('of the caller');
     for (let n = 0; n < 2; n++) {
-      const store = createStore({ tables: { notes }, projections: [seen], mode });
+      const store = createStore({ tables: { notes }, projections: [seen] });
       scribble(store.read(seen.read));
       for (const id of ['a', 'b']) store.transact((tx) => tx.notes.insert({ id, n: 0 }));
       expect(store.batch(2).changes[1]).toMatchObject({
@@ -143,7 +141,7 @@ describe.each(['development', 'production'] as const)('in %s', (mode) => {
       if (seen.length === 1) throw new Error('once');
     };
     const mail = effects({ name: 'mail', events, retry: { firstMs: 0 }, on: { Lent: handle } });
-    using store = createStore({ tables: { notes }, events, effects: [mail], mode, onError: () => undefined });
+    using store = createStore({ tables: { notes }, events, effects: [mail], onError: () => undefined });
     store.transact((tx) => tx.emit('Lent', lent()), { meta: meta() });
     await store.effects.idle();
     expect(seen).toEqual([
@@ -153,8 +151,8 @@ describe.each(['development', 'production'] as const)('in %s', (mode) => {
   });
 
   it('a replica neither keeps nor freezes the batch that it is given', () => {
-    const { store } = filled(mode);
-    const replica = openReplica({ tables: { loans, notes }, events, mode });
+    const { store } = filled();
+    const replica = openReplica({ tables: { loans, notes }, events });
     const given = structuredClone(store.batch(1));
     replica.apply(given);
     expect(Object.isFrozen(given.changes[0]!.key)).toBe(false);
@@ -163,7 +161,7 @@ describe.each(['development', 'production'] as const)('in %s', (mode) => {
   });
 });
 
-describe('in development', () => {
+describe('the functions of a program', () => {
   it('a fold and the `where` of a stream cannot change the batch', () => {
     const spoiler = valueProjection({
       name: 'spoiler',
@@ -188,7 +186,7 @@ describe('in development', () => {
 
   it('a live query cannot return an unread scan of a table with Dates', () => {
     const codes: string[] = [];
-    filled('development')
+    filled()
       .store.live((db) => db.loans.scan())
       .subscribe({ error: ({ code }: MemoirError) => codes.push(code) });
     expect(codes).toEqual(['LazyResult']);
@@ -197,7 +195,7 @@ describe('in development', () => {
 
 describe('options that are changed after the call', () => {
   it('do not change a stream', () => {
-    const { store } = filled('production');
+    const { store } = filled();
     const options = { from: { lineage: store.lineage, offset: 2 }, tables: ['loans' as const] };
     const stream = store.changes(options);
     scribble(options);
@@ -207,7 +205,7 @@ describe('options that are changed after the call', () => {
   });
 
   it('do not change a transaction that waits', async () => {
-    const { store } = filled('production');
+    const { store } = filled();
     const options = () => ({ id: 'r', input: { n: 1 }, meta: meta(), expect: { stream: 's', is: 2 }, evenEmpty: true });
     const given = options();
     const done = store.transactAsync(async () => Promise.resolve(), given);

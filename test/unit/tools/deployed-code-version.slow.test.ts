@@ -122,7 +122,7 @@ it("is the same on all nodes of the starter's cluster, and changes with their co
   write(
     'app/server/main.mjs',
     `import { withCodeVersion } from './code-version.mjs';
-    console.log(withCodeVersion({ mode: 'production', dir: process.env.DATA_DIR }).codeVersion);`,
+    console.log(withCodeVersion({ isDeployed: true, dir: process.env.DATA_DIR }).codeVersion);`,
   );
   const ofNode = (n: number, common = {}) => {
     const folders = { DATA_DIR: `app/data-${n}`, TLS_DIR: `app/tls-${n}` };

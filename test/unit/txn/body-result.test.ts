@@ -56,7 +56,6 @@ const shared = (writers: 'one' | 'many') =>
   sharedLog(() => Promise.resolve(new BlockMedium().open()), { name: 'test', writers });
 const STORES: Record<string, () => unknown> = {
   memory: () => createStore(definitions),
-  production: () => createStore({ ...definitions, mode: 'production' }),
   fork: () => createStore(definitions).fork(),
   'stored log': () => openStore({ ...definitions, log: new MemoryMedium().plan() }),
   'one writer': () => openStore({ ...definitions, log: shared('one'), retain: 'all' }),
@@ -156,11 +155,10 @@ describe('the result of a body', () => {
 describe('the result of a fold', () => {
   it.each(RESULTS)('fails the transaction if it is %s, except under the rules of 0.12', (name, result) => {
     const projections = [projection({ name: 'seating', events, tables, on: { Paid: result } })];
-    const pay = (options: object) =>
+    const pay = (options = {}) =>
       createStore({ events, projections, ...options }).transact((tx) => tx.emit('Paid', { cents: 1 }));
     const code = name in LEFTS ? 'ProjectionFailed' : 'ImpureFold';
-    for (const mode of ['development', 'production'])
-      expect(() => pay({ mode })).toThrow(expect.objectContaining({ code, projection: 'seating' }));
+    expect(() => pay()).toThrow(expect.objectContaining({ code, projection: 'seating' }));
     expect(pay(olderRules({})).offset).toBe(1);
   });
 });

@@ -118,10 +118,9 @@ it.each([
 });
 
 describe('a client', () => {
-  it('freezes rows and refuses undefined in a patch as its server does, also in production', async () => {
-    const options = { mode: 'production' } as const;
-    const handler = serveTasks(createStore({ ...definitions, ...options }), { access: { tasks: { read: true } } });
-    const { client, seen } = clientOf(handler, options);
+  it('freezes rows and refuses undefined in a patch as its server does', async () => {
+    const handler = serveTasks(createStore(definitions), { access: { tasks: { read: true } } });
+    const { client, seen } = clientOf(handler);
     await client.run('add', 'a');
     expect(Object.isFrozen(seen.last().value[0])).toBe(true);
     const clearing = client.run('clear', 'a').catch(({ code }: { code: string }) => code);

@@ -32,7 +32,7 @@ const commands = {
   count: command(z.int(), (tx, id) => [tx.notes.insert(note(id)).id, tx.copies.size], open),
   countStale: command(z.int(), (tx, id) => [tx.notes.insert(note(id)).id, readStale(tx, () => tx.copies.size)], open),
 };
-const rules = { mode: 'production', onError() {} } as const;
+const rules = { onError() {} } as const;
 const definitions = { ...rules, tables: { items, notes, ...sessionTables() }, projections: [copied] };
 const user = { id: 'ada' };
 
@@ -78,7 +78,9 @@ describe.each([
 });
 
 it('takes the rows of the server as they are', async () => {
-  const { client, seen } = clientOf(createStore({ ...definitions, ...olderRules({ requireStableRows: false }) }));
+  const { client, seen } = clientOf(
+    createStore({ ...definitions, ...olderRules({ requireStableRows: false, mode: 'production' }) }),
+  );
   await client.run('price', 12.5);
   expect(seen.last().value).toEqual([{ id: 1, price: 1250 }]);
 });

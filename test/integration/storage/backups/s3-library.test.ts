@@ -111,7 +111,7 @@ it('backs up a node of the cluster starter under its id', async () => {
   vi.stubEnv('BACKUP_URL', url);
   const config = { ...developmentConfig({}), id: 'n1', dir: root, members: {}, adminPort: 0 };
   expect(await backUpNode(config)).toBeUndefined();
-  const backup = await backUpNode({ ...config, mode: 'production' });
+  const backup = await backUpNode({ ...config, isDeployed: true });
   await node.run('add', { id: 'a', name: 'a' });
   const { head } = node.store;
   await node.close();

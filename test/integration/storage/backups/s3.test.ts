@@ -213,7 +213,7 @@ it.each([[[]], [['--no-keep-history']]])('restores a cluster with the flags %j',
 it('backs up and restores a rebuild that is larger than a transaction on PostgreSQL', async () => {
   const { tables, events, projections, rebuildBytesMax, USERS } = large;
   const connectionString = await createDatabase();
-  const options = { tables, events, mode: 'production' } as const;
+  const options = { tables, events } as const;
   const log = postgresLog({ connectionString, name: 'letters', rebuildBytesMax });
   await using first = await openStore({ ...options, log });
   await first.transact(joining(1, USERS));

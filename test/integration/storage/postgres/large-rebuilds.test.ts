@@ -34,7 +34,6 @@ it('a rebuild above the limit of transactions reaches every reader and copy, and
     events,
     projections,
     onError: (error: unknown) => errors.push(error),
-    mode: 'production',
     environment: 'test',
   } as const;
   const logOf = (name: string, more = {}) => postgresLog({ connectionString: url, name, ...more });
@@ -51,7 +50,7 @@ it('a rebuild above the limit of transactions reaches every reader and copy, and
     readOnly: true,
     projectionPast: 'recorded',
   });
-  using replica = openReplica({ tables, events, projections, mode: 'production' });
+  using replica = openReplica({ tables, events, projections });
   const copy = mirror(store, { postgres: pool, schema: 'reports', tables: ['offers'] });
   const texts = new Map<number, string | undefined>();
   store.changes({ name: 'search', initial: true, tables: ['offers'] }).subscribe((message) => {

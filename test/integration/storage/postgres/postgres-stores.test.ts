@@ -10,13 +10,13 @@ import { createDatabase } from '../../../support/databases/shared-postgres.js';
 
 const tables = { loans: table(t.strict({ id: t.number, due: date }), { primaryKey: 'id' }) };
 
-it('reads Dates from PostgreSQL as read-only, also in production', async () => {
+it('reads Dates from PostgreSQL as read-only', async () => {
   const log = postgresLog({ connectionString: await createDatabase(), name: 'library' });
   {
     await using earlier = await openStore({ tables, log });
     for (const time of [1, 2]) await earlier.transact((tx) => tx.loans.put({ id: 1, due: new Date(time) }));
   }
-  await using store = await openStore({ mode: 'production', tables, log });
+  await using store = await openStore({ tables, log });
   expectReadOnlyDates(store.now().loans.get(1), await readAt(store, 1, (db) => db.loans.get(1)));
 });
 

@@ -62,7 +62,6 @@ export class Life {
       keep: random.bool(0.5) ? 'all' : { batches: 4 },
       retain: 'all',
       rebuild: this.#isOnline ? 'online' : 'blocking',
-      mode: random.pick(['development', 'production']),
       stateHash: true,
       onError: (error: MemoirError) => this.#errors.push(error),
     };

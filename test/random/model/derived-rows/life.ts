@@ -57,7 +57,6 @@ export class Life {
     const drawn = {
       keep: random.bool(0.3) ? 'all' : { batches: 3 },
       retain: isTruncated ? { batches: 10 } : 'all',
-      mode: random.pick(['development', 'production', 'production']),
     };
     const log = writers
       ? sharedLog(() => Promise.resolve(medium.openErasable()), { name: 'shop', writers })

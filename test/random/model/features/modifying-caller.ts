@@ -54,7 +54,7 @@ export const modifyingCaller = feature({
   start: (world, tookEffect) => ({
     onShared(value, what) {
       if (what === 'result') expectReadOnlyDates(value);
-      if (what === 'result' && world.mode === 'production') expectFrozenChanges(value);
+      if (what === 'result') expectFrozenChanges(value);
       deface(value);
       tookEffect();
     },

@@ -1,11 +1,10 @@
 import type { Feature } from './feature.js';
 import { ALL_KINDS } from './kinds.js';
-import { MODES } from './world.js';
 
 /** Two features cross if both take effect within this many steps of one program. */
 const NEAR = 8;
 
-/** Counts the programs in which a feature has crossed another one, a kind of store, or a mode. */
+/** Counts the programs in which a feature has crossed another one or a kind of store. */
 export class Crossings {
   readonly #counts = new Map<string, number>();
   readonly #rows: readonly string[];
@@ -14,20 +13,20 @@ export class Crossings {
   constructor(features: readonly Feature[]) {
     const kindsOf = new Map(features.map(({ name, kinds = ALL_KINDS }): [string, readonly string[]] => [name, kinds]));
     this.#columns = [...kindsOf.keys()];
-    this.#rows = [...this.#columns, ...ALL_KINDS, ...MODES];
+    this.#rows = [...this.#columns, ...ALL_KINDS];
     for (const [name, kinds] of kindsOf) {
       const others = [...kindsOf].filter(([other, its]) => other !== name && its.some((kind) => kinds.includes(kind)));
-      for (const other of [...others.map(([one]) => one), ...kinds, ...MODES]) this.#counts.set(pair(name, other), 0);
+      for (const other of [...others.map(([one]) => one), ...kinds]) this.#counts.set(pair(name, other), 0);
     }
   }
 
   /** Begins a program. Returns a function to call when a feature takes effect. */
-  begin(kind: string, mode: string): (feature: string, step: number) => void {
+  begin(kind: string): (feature: string, step: number) => void {
     const lastSteps = new Map<string, number>();
     const crossed = new Set<string>();
     return (feature, step) => {
       const near = [...lastSteps].filter(([other, last]) => other !== feature && step - last <= NEAR);
-      for (const one of [kind, mode, ...near.map(([other]) => other)].map((other) => pair(feature, other))) {
+      for (const one of [kind, ...near.map(([other]) => other)].map((other) => pair(feature, other))) {
         if (!crossed.has(one)) this.#counts.set(one, this.#counts.get(one)! + 1);
         crossed.add(one);
       }

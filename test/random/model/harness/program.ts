@@ -5,12 +5,11 @@ import type { Feature } from './feature.js';
 import { ALL_KINDS, type KindName } from './kinds.js';
 import { inTime } from './outcome.js';
 import { drawCall, type Call, type Step } from './part.js';
-import { MODES, World, type Mode } from './world.js';
+import { World } from './world.js';
 
 /** All that is needed to repeat a run, as JSON. */
 export interface Program {
   readonly kind: KindName;
-  readonly mode: Mode;
   /** The settings of the features that are on. */
   readonly features: Readonly<Record<string, unknown>>;
   readonly steps: readonly Call[];
@@ -30,7 +29,7 @@ const FOCUSED_SHARE = 0.6;
 /**
  * Draws a program and runs it. Each step is drawn when the one before has run, so that it fits the state.
  *
- * @param focus features, a kind or a mode that the program must have. These features get more of its steps, and so do
+ * @param focus features or a kind that the program must have. These features get more of its steps, and so do
  *   those that they have yet to cross.
  */
 export function runSeed(
@@ -44,13 +43,12 @@ export function runSeed(
   const has = ({ kinds = ALL_KINDS }: Feature, kind: KindName): boolean => kinds.includes(kind);
   const possible = ALL_KINDS.filter((one) => wanted.every((feature) => has(feature, one)));
   const kind = possible.find((one) => focus.includes(one)) ?? possible[seed % possible.length]!;
-  const mode = MODES.find((one) => focus.includes(one)) ?? random.pick(MODES);
   // With fewer features, each of them gets more steps, and none hides what another does.
   const share = random.pick([0.5, 0.75, 1]);
   const needed = new Set([...focus, ...missingWith(focus, crossings).flat()]);
   const on = all.filter((one, i) => has(one, kind) && (i === 0 || needed.has(one.name) || random.bool(share)));
   const features = Object.fromEntries(on.map((one) => [one.name, one.settings?.(random) ?? {}]));
-  return run(all, { kind, mode, features }, crossings, (world, steps, done) => {
+  return run(all, { kind, features }, crossings, (world, steps, done) => {
     if (done === STEPS) return undefined;
     if (world.transactions.arePending && random.bool(0.8))
       return drawCall(
@@ -58,9 +56,7 @@ export function runSeed(
         steps.filter(([, one]) => one.overlaps),
       );
     const missing = focus.length > 0 && random.bool(FOCUSED_SHARE) ? missingWith(focus, crossings) : [];
-    const possiblePairs = missing.filter((pair) =>
-      pair.every((one) => one in features || one === kind || one === mode),
-    );
+    const possiblePairs = missing.filter((pair) => pair.every((one) => one in features || one === kind));
     // A feature occurs once for each pair that it lacks.
     const choices = possiblePairs.flat().map((feature) => {
       const part = world.parts[on.findIndex(({ name }) => name === feature)];
@@ -86,9 +82,9 @@ async function run(
   crossings: Crossings | undefined,
   next: (world: World, steps: readonly [string, Step][], done: number) => Call | undefined,
 ): Promise<Failure | undefined> {
-  const world = new World(setup.kind, setup.mode, new Set(Object.keys(setup.features)));
+  const world = new World(setup.kind, new Set(Object.keys(setup.features)));
   const calls: Call[] = [];
-  const tookEffect = crossings?.begin(setup.kind, setup.mode);
+  const tookEffect = crossings?.begin(setup.kind);
   for (const one of all.filter(({ name }) => name in setup.features))
     world.parts.push(one.start(world, () => tookEffect?.(one.name, calls.length), setup.features[one.name]));
   const steps = world.parts
@@ -122,11 +118,11 @@ async function runStep(world: World, step: Step, args: unknown): Promise<void> {
 }
 
 /** JSON with one line for each feature and step. */
-export function printProgram({ kind, mode, features, steps }: Program): string {
+export function printProgram({ kind, features, steps }: Program): string {
   const lines = (items: readonly string[]): string => items.map((item) => `\n    ${item}`).join(',');
   const settings = Object.entries(features).map(([name, one]) => `"${name}": ${JSON.stringify(one)}`);
   return `{
-  "kind": "${kind}", "mode": "${mode}",
+  "kind": "${kind}",
   "features": {${lines(settings)}
   },
   "steps": [${lines(steps.map((one) => JSON.stringify(one)))}

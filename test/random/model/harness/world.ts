@@ -13,9 +13,6 @@ import { Tenants } from './tenants.js';
 import { Timers } from './timers.js';
 import { Transactions } from './transactions.js';
 
-export const MODES = ['development', 'production'] as const;
-export type Mode = (typeof MODES)[number];
-
 /** The time at which programs begin. Their other times are minutes from then. */
 export const START = Date.UTC(2001, 0, 1);
 export const MINUTE = 60_000;
@@ -55,7 +52,6 @@ export class World implements Site {
 
   constructor(
     readonly kind: KindName,
-    readonly mode: Mode,
     /** The names of those that are on. */
     readonly features: ReadonlySet<string>,
   ) {}
@@ -137,10 +133,9 @@ export class World implements Site {
   }
 
   options(): Record<string, unknown> {
-    const { mode } = this;
     const tables = (this.tables = this.defineTables());
     const onError = (error: unknown): unknown => this.#errors.push(error);
-    const options: Record<string, unknown> = { tables, mode, onError, clock: () => this.time, stateHash: true };
+    const options: Record<string, unknown> = { tables, onError, clock: () => this.time, stateHash: true };
     if (this.needsEnvironment) options['environment'] = 'production';
     for (const [name, value] of this.parts.flatMap((part) => Object.entries(part.options?.(tables) ?? {})))
       options[name] = Array.isArray(value) ? [options[name] ?? [], value].flat() : value;

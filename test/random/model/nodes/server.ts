@@ -126,7 +126,6 @@ export class Server {
       consensus,
       stateHash: true,
       clockSkewMax: CLOCK_SKEW_MAX,
-      mode: this.#random.bool(0.2) ? 'development' : 'production',
       ...(this.disk && { log: this.#folder(this.disk, runtime, resources) }),
       onError,
       [RUNTIME]: {

@@ -62,7 +62,6 @@ export class Life {
       log: writers
         ? sharedLog(() => Promise.resolve(medium.openErasable()), { name: 'pasts', writers })
         : fileLog({ dir, host: { disk: fastDisk } }),
-      mode: random.pick(['development', 'production']),
       onError: (error: MemoirError) => this.#errors.push(error),
     };
     this.trace.push(JSON.stringify({ writers, keep, rebuild: this.#rebuild }));

@@ -44,7 +44,7 @@ export class Model {
   statesUnder(release: Release, head: number): readonly State[] {
     const projections = projectionsOf(release);
     const names = projections.map(({ name }) => name);
-    using created = createStore({ tables, events, projections, mode: 'production' });
+    using created = createStore({ tables, events, projections });
     const store = created as unknown as Store;
     return Array.from({ length: head + 1 }, (_, offset) => {
       void store.transact((tx) => applyWrites(tx, this.transactions.get(offset) ?? []));

@@ -47,7 +47,6 @@ function writeRandomRows(z: Zod, seed: number, create: typeof createCoreStore) {
   const outcomes: string[] = [];
   const store = create({
     tables: { rows: table(schema as newest.ZodType<Row, Row>, { primaryKey: 'id' }) },
-    mode: random.pick(['development', 'production'] as const),
     // The smaller size also limits the number of objects in a row to three.
     rowBytesMax: random.bool(0.05) ? 24 : 2 ** 20,
     onError: (warning) => outcomes.push(String(warning)),

@@ -150,52 +150,46 @@ const values = fc.array(fc.record({ user: fc.constantFrom(...USERS), n: fc.nat(6
 const steps = fc.array(fc.tuple(fc.constantFrom(...ACTIONS), values), { minLength: 15, maxLength: 25 });
 
 it('durable operators emit what plain ones do, whatever happens to the store', async () => {
-  const property = fc.property(
-    nodes,
-    steps,
-    fc.constantFrom('development', 'production'),
-    async (graph, script, mode) => {
-      const folder = new SimulatedFolder();
-      const errors: unknown[] = [];
-      let version = 1;
-      let history: Value[] = [];
-      const open = () =>
-        openStore({
-          tables: { users },
-          events,
-          projections: [define(graph, version)],
-          log: folder.log,
-          mode,
-          onError: (error) => void errors.push(error),
-        });
-      let store = await open();
-      await store.transact((tx) => USERS.map((id) => tx.users.insert({ id, n: 1 })));
-      for (const [action, batch] of script) {
-        const emit = (list: readonly Value[]) => (tx: { emit(type: 'Counted', data: Value): unknown }) =>
-          list.forEach((value) => tx.emit('Counted', value));
-        const { user } = batch[0]!;
-        if (action === 'commit') {
-          await store.transact(emit(batch));
-          history.push(...batch);
-        } else if (action === 'fail') {
-          await expect(store.transact(emit([...batch, { user, n: UNLUCKY }]))).rejects.toThrow('unlucky');
-        } else if (action === 'dry run') {
-          store.with(emit(batch));
-        } else if (action === 'erase') {
-          await store.erase({ table: 'users', key: user }, { fields: { n: 0 } });
-          history = history.map((value) => (value.user === user ? { user, n: 0 } : value));
-        } else {
-          if (action === 'snapshot') await store.saveSnapshot();
-          if (action === 'rebuild') version++;
-          await store.close();
-          store = await open();
-        }
-        expect([...store.now().outputs.scan()]).toEqual(expected(graph, history));
+  const property = fc.property(nodes, steps, async (graph, script) => {
+    const folder = new SimulatedFolder();
+    const errors: unknown[] = [];
+    let version = 1;
+    let history: Value[] = [];
+    const open = () =>
+      openStore({
+        tables: { users },
+        events,
+        projections: [define(graph, version)],
+        log: folder.log,
+        onError: (error) => void errors.push(error),
+      });
+    let store = await open();
+    await store.transact((tx) => USERS.map((id) => tx.users.insert({ id, n: 1 })));
+    for (const [action, batch] of script) {
+      const emit = (list: readonly Value[]) => (tx: { emit(type: 'Counted', data: Value): unknown }) =>
+        list.forEach((value) => tx.emit('Counted', value));
+      const { user } = batch[0]!;
+      if (action === 'commit') {
+        await store.transact(emit(batch));
+        history.push(...batch);
+      } else if (action === 'fail') {
+        await expect(store.transact(emit([...batch, { user, n: UNLUCKY }]))).rejects.toThrow('unlucky');
+      } else if (action === 'dry run') {
+        store.with(emit(batch));
+      } else if (action === 'erase') {
+        await store.erase({ table: 'users', key: user }, { fields: { n: 0 } });
+        history = history.map((value) => (value.user === user ? { user, n: 0 } : value));
+      } else {
+        if (action === 'snapshot') await store.saveSnapshot();
+        if (action === 'rebuild') version++;
+        await store.close();
+        store = await open();
       }
-      store.check();
-      await store.close();
-      expect(errors).toEqual([]);
-    },
-  );
+      expect([...store.now().outputs.scan()]).toEqual(expected(graph, history));
+    }
+    store.check();
+    await store.close();
+    expect(errors).toEqual([]);
+  });
   await fc.assert(property, { numRuns: runs(200) });
 });

@@ -53,7 +53,7 @@ function scene(seed: number) {
   const random = new TestRandom(seed);
   const schema = randomSchema(random);
   const tables = randomTables(random, schema, seed % 5 === 0 ? 0 : 8);
-  const store = createStore({ tables: tables as Tables, onError, mode: seed % 2 === 0 ? 'production' : 'development' });
+  const store = createStore({ tables: tables as Tables, onError });
   const builder = queryOn(tables, relationsOf(schema)) as unknown as (from: string, options: Loose) => Rows;
   const generator = new RandomQueries(random, schema);
   const write = (count: number) => store.transact(randomWrites(random, schema, count));

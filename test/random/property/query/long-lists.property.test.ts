@@ -52,7 +52,7 @@ it('a long list that is edited in place emits the same as one that is compared a
   const seen = { added: 0, removed: 0, moved: 0, changed: 0 };
   const property = fc.property(fc.noShrink(fc.noBias(fc.nat())), (seed) => {
     const random = new TestRandom(seed);
-    const store = createStore({ tables, onError, mode: random.pick(['production', 'development'] as const) });
+    const store = createStore({ tables, onError });
     store.transact((tx) => {
       for (let id = -1; id < USERS; id++) tx.users.insert({ id, name: id });
       tx.cards.insert(HEADER);

@@ -21,7 +21,7 @@ function scene(seed: number, queries: number, form: 'query' | 'totals' = 'query'
   const random = new TestRandom(seed);
   const schema = randomSchema(random);
   const tables = randomTables(random, schema, seed % 5 === 0 ? 0 : 12);
-  const store = createStore({ tables, mode: seed % 2 === 0 ? 'production' : 'development' });
+  const store = createStore({ tables });
   const writes = (count: number) => randomWrites(random, schema, count);
   store.transact(writes(120));
   const builder = queryOn(tables, relationsOf(schema));

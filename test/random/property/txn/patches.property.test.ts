@@ -31,7 +31,7 @@ const patches = fc.array(fc.oneof({ arbitrary: validField, weight: 6 }, { arbitr
 const CLEARS = olderRules({ undefinedInPatch: 'clear' });
 
 function storeWithRow(options = {}) {
-  const store = createStore({ tables: { items }, mode: 'production', ...options });
+  const store = createStore({ tables: { items }, ...options });
   store.transact((tx) => tx.items.insert({ id: 'a', n: 1, list: [], inner: { n: 1 } } as never));
   return store;
 }

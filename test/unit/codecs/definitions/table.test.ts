@@ -196,7 +196,6 @@ describe('createStore() rejects', () => {
     ['keep.ageMs', { ageMs: 1.5 }],
     ['keep.bytes', { bytes: NaN }],
     ['keep.batches', { batches: '5' }],
-    ['mode', 'prod'],
     ['clock', 5],
     ['onError', 'log'],
     ['lineage', ''],
@@ -214,10 +213,14 @@ describe('createStore() rejects', () => {
     expect(error.message).toMatch(ADVICE);
   });
 
+  it('the option mode, and says to remove it', () => {
+    const error = errorOf(() => create({ tables: { tasks }, mode: 'production' }));
+    expect(error).toMatchObject({ code: 'DefinitionInvalid', path: 'mode' });
+    expect(error.message).toContain('remove it');
+  });
+
   it('invalid options, but accepts options that are set to undefined', () => {
-    expect(
-      create({ tables: { tasks }, keep: undefined, mode: undefined, clock: undefined, idWindow: undefined }),
-    ).toBeDefined();
+    expect(create({ tables: { tasks }, keep: undefined, clock: undefined, idWindow: undefined })).toBeDefined();
   });
 });
 

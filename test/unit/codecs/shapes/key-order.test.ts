@@ -89,7 +89,7 @@ it('checks the stability of a schema with a record, except under the rules of ve
     n: z.number().overwrite((n) => n + 1),
   });
   const put = (options: object) => () =>
-    createStore({ tables: { rows: table(Row, { primaryKey: 'id' }) }, mode: 'production', ...options }).transact((tx) =>
+    createStore({ tables: { rows: table(Row, { primaryKey: 'id' }) }, ...options }).transact((tx) =>
       tx.rows.put({ id: 1, stock: {}, n: 1 }),
     );
   expect(put({})).toThrow('validated a second time');

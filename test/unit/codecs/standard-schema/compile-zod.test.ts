@@ -17,8 +17,8 @@ const canGenerate = generate('true', {}) === true;
 
 const tableOf = (schema: z.core.$ZodType) => table(schema as z.ZodType<Row, Row>, { primaryKey: 'id' });
 
-function storeOf(schema: z.core.$ZodType, mode: 'development' | 'production' = 'production') {
-  const store = createStore({ tables: { rows: tableOf(schema) }, mode });
+function storeOf(schema: z.core.$ZodType) {
+  const store = createStore({ tables: { rows: tableOf(schema) } });
   const validate = vi.spyOn(schema['~standard'], 'validate');
   return {
     put: (row: Row) => store.transact((tx) => tx.rows.put(row)).result,
@@ -31,7 +31,7 @@ const withField = (field: z.ZodType) => z.object({ id: z.int(), field });
 
 afterEach(() => void vi.unstubAllGlobals());
 
-describe.each(['development', 'production'] as const)('a compiled Zod schema in %s', (mode) => {
+describe('a compiled Zod schema', () => {
   const Shape = z.discriminatedUnion('kind', [
     z.object({ kind: z.literal('dot') }),
     z.object({ kind: z.literal('circle'), radius: z.number() }),
@@ -54,7 +54,7 @@ describe.each(['development', 'production'] as const)('a compiled Zod schema in 
     ['a discriminated union', Shape, { kind: 'circle', radius: 0.5 }],
     ['a name that looks like code', z.object({ '"]; throw 1; //': z.int() }), { '"]; throw 1; //': 1 }],
   ])('writes and updates %s without running Zod', (_, field, value) => {
-    const { put, update, ranZod } = storeOf(withField(field), mode);
+    const { put, update, ranZod } = storeOf(withField(field));
     expect(put({ id: 1, field: value })).toEqual({ id: 1, field: value });
     const change = value === undefined ? (row: Row) => ({ ...row, field: value }) : { field: value };
     expect(update(change)).toEqual({ id: 1, field: value });
@@ -63,7 +63,7 @@ describe.each(['development', 'production'] as const)('a compiled Zod schema in 
 
   it('computes a default once, and only for a row that needs it', () => {
     const next = vi.fn(() => 7);
-    const { put, ranZod } = storeOf(z.object({ n: z.int().default(next), id: z.int() }), mode);
+    const { put, ranZod } = storeOf(z.object({ n: z.int().default(next), id: z.int() }));
     expect(put({ id: 1 })).toEqual({ n: 7, id: 1 });
     expect(ranZod()).toBe(!canGenerate);
     // Zod decides on −0.
@@ -72,7 +72,7 @@ describe.each(['development', 'production'] as const)('a compiled Zod schema in 
   });
 
   it('stores copies of objects, arrays and dates', () => {
-    const { put } = storeOf(withField(z.array(z.object({ at: z.date() }))), mode);
+    const { put } = storeOf(withField(z.array(z.object({ at: z.date() }))));
     const item = { at: new Date(5) };
     const field = [item];
     const row = put({ id: 1, field });

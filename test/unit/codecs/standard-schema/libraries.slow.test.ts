@@ -14,15 +14,15 @@ const rows = [0, 1, 2, 3].map(itemOf);
 const tablesOf = (library: Library) => ({ items: itemsOf(schemas[library]) });
 const idsOf = (found: Iterable<{ id: string }>) => Array.from(found, ({ id }) => id.slice(-1)).join('');
 
-function filled(library: Library, mode: 'development' | 'production' = 'development') {
-  const store = createStore({ tables: tablesOf(library), mode, stateHash: true, clock: () => 0 });
+function filled(library: Library) {
+  const store = createStore({ tables: tablesOf(library), stateHash: true, clock: () => 0 });
   store.transact((tx) => rows.map((row) => tx.items.insert(row)));
   return store;
 }
 
 describe.each(LIBRARIES)('a table of %s', (library) => {
-  it.each(['development', 'production'] as const)('stores a copy of each row in %s', (mode) => {
-    const store = filled(library, mode);
+  it('stores a copy of each row', () => {
+    const store = filled(library);
     const row = itemOf(4);
     store.transact((tx) => tx.items.put(row));
     row.at.setTime(0);
@@ -78,7 +78,7 @@ describe.each(LIBRARIES)('a table of %s', (library) => {
     ['RowInvalid', 'tags.1', { tags: ['a', 2] }],
     ['RowInvalid', 'address.city', { address: { city: '\ud800', since: null } }],
   ])('refuses with %s at %s, in an insert and in an update', (code, path, fields) => {
-    const store = filled(library, 'production');
+    const store = filled(library);
     const expected = { code, table: 'items', path };
     expect(errorOf(() => store.transact((tx) => tx.items.insert({ ...itemOf(9), ...fields })))).toMatchObject(expected);
     expect(errorOf(() => store.transact((tx) => tx.items.update('item 0', fields as never)))).toMatchObject(expected);

@@ -8,7 +8,7 @@ import { createStore, readSnapshot, table } from '../../../../src/entries/index.
 import { errorOf } from '../../../support/assertions/thrown-errors.js';
 
 describe('a schema that only checks', () => {
-  it('runs once for a write in development', () => {
+  it('runs once for a write', () => {
     const Note = z.strictObject({ id: z.int().min(1), tags: z.array(z.string().max(5)), at: z.date().nullish() });
     const store = createCoreStore({ tables: { notes: table(Note, { primaryKey: 'id' }) } });
     const validate = vi.spyOn(Note['~standard'], 'validate');

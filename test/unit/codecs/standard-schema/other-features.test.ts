@@ -37,7 +37,7 @@ it('runs a schema for each write, and never in replay, restore or on a replica',
     streamsAsState: true,
   };
   const medium = new MemoryMedium();
-  const writer = await openStore({ ...options, log: medium.plan(), mode: 'production' });
+  const writer = await openStore({ ...options, log: medium.plan() });
   await writer.transact((tx) => [tx.items.put({ id: 'a' }), tx.emit('Counted', { id: 'a' }, { stream: 's' })]);
   await writer.transact((tx) => [tx.items.put({ id: 'b' }), tx.emit('Counted', { id: 'b' })]);
   // Each row is validated twice, and each event once.
@@ -302,7 +302,7 @@ describe('a state machine', () => {
     ),
     map: command(t.strict({}), (tx) => tx.maps.put({ id: ' a ', by: { y: 1, x: 2 } })),
   };
-  const machine = () => createFsm({ tables, commands, mode: 'development' });
+  const machine = () => createFsm({ tables, commands });
   const entry = (data: Uint8Array) => ({ index: 1, term: 1, data });
 
   it('runs the schema of a command once, when it is encoded', () => {

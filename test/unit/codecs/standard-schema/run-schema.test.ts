@@ -15,17 +15,17 @@ interface Row {
   readonly a?: unknown;
 }
 
-function storeOf(schema: StandardSchema, mode: 'development' | 'production' = 'development', options = {}) {
+function storeOf(schema: StandardSchema, options = {}) {
   const users = table(schema as StandardSchema<Row>, { primaryKey: 'id' });
-  const store = createStore({ tables: { users }, mode, ...options });
+  const store = createStore({ tables: { users }, ...options });
   const put = (row: object) => store.transact((tx) => tx.users.put(row as Row)).result;
   const update = (patch: object) => store.transact((tx) => tx.users.update('u1', patch as Row)).result;
   return { store, put, update };
 }
 
-const withField = (a: z.ZodType, mode?: 'production', options = {}) =>
-  storeOf(z.object({ id: z.string(), a }), mode, options);
+const withField = (a: z.ZodType, options = {}) => storeOf(z.object({ id: z.string(), a }), options);
 const UNCHECKED = olderRules({ requireStableRows: false });
+const IN_PRODUCTION = olderRules({ requireStableRows: false, mode: 'production' });
 
 describe.each(Object.entries(userSchemas))('a schema of %s', (_, schema: StandardSchema) => {
   const ada = { id: 'u1', name: ' Ada ', email: 'ada@example.org', age: 36 };
@@ -61,8 +61,8 @@ describe('a schema that is not idempotent', () => {
   it.each([
     ['changes it', z.string().transform((text) => `${text}!`)],
     ['refuses it', z.string().transform((text) => text.length)],
-  ])('is refused if it %s, but in an entry without that rule only in development', (_, a) => {
-    for (const { put } of [withField(a), withField(a, 'production'), withField(a, undefined, UNCHECKED)]) {
+  ])('is refused if it %s, but in an entry without that rule only in development mode', (_, a) => {
+    for (const { put } of [withField(a), withField(a, UNCHECKED)]) {
       const error = errorOf(() => put({ id: 'u1', a: 'x' }));
       expect(error).toMatchObject({
         code: 'RowInvalid',
@@ -70,7 +70,7 @@ describe('a schema that is not idempotent', () => {
         message: expect.stringContaining('its own output'),
       });
     }
-    expect(withField(a, 'production', UNCHECKED).put({ id: 'u1', a: 'x' }).a).toBe(a.parse('x'));
+    expect(withField(a, IN_PRODUCTION).put({ id: 'u1', a: 'x' }).a).toBe(a.parse('x'));
   });
 
   it('is refused if it changes its input in place', () => {
@@ -85,7 +85,7 @@ describe('a schema that is not idempotent', () => {
 
   it('cannot modify the stored row in an update', () => {
     const a = z.custom<number[]>().transform((list) => (list.push(0), list));
-    const { store, put, update } = withField(a, 'production', UNCHECKED);
+    const { store, put, update } = withField(a, IN_PRODUCTION);
     put({ id: 'u1', a: [] });
     update({});
     expect([1, 2].map((offset) => store.asOf(offset).users.get('u1')?.a)).toEqual([[0], [0, 0]]);

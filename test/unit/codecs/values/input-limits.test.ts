@@ -42,17 +42,17 @@ const HUGE: readonly (readonly [string, object, unknown])[] = [
   ['a bigint', t.strict({ id: t.number, value: t.bigint }), 1n << (9n << 23n)],
 ];
 
-describe.each(['development', 'production'] as const)('in %s', (mode) => {
+describe('the limits of input', () => {
   it.each(HUGE)('refuses a row or an event with %s of a huge size before it is copied', (_, schema, value) => {
     const Row = schema as typeof Note;
-    const store = createStore({ mode, tables: { notes: table(Row, { primaryKey: 'id' }) }, events: { Noted: Row } });
+    const store = createStore({ tables: { notes: table(Row, { primaryKey: 'id' }) }, events: { Noted: Row } });
     const refusal = { code: 'RowTooLarge', message: expect.stringContaining('far larger') as unknown };
     expect(errorOf(() => store.transact((tx) => tx.notes.put(note(value))))).toMatchObject(refusal);
     expect(errorOf(() => store.transact((tx) => tx.emit('Noted', note(value))))).toMatchObject(refusal);
   });
 
   it('refuses huge patches, meta, inputs and timers', () => {
-    const store = createStore({ mode, ...definitions });
+    const store = createStore(definitions);
     store.transact((tx) => tx.notes.put(note(1)));
     const codeOf = (body: Parameters<typeof store.transact>[0], options = {}) =>
       errorOf(() => store.transact(body, options)).code;

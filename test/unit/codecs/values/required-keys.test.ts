@@ -26,9 +26,9 @@ function stored(codec: t.Mixed, value: unknown): unknown {
   return store.now().rows.getOrThrow(1).value;
 }
 
-describe.each(['development', 'production'] as const)('in %s, the keys that a codec requires', (mode) => {
+describe('the keys that a codec requires', () => {
   it('are in every row that is read, which stays frozen and keeps its identity', async () => {
-    const store = createStore({ tables, mode });
+    const store = createStore({ tables });
     const changed = firstValueFrom(store.changes({ where: ({ after }) => Order.is(after) }));
     const live = firstValueFrom(store.live(queryOn(tables)('orders')).pipe(skip(1)));
     const batch = store.transact((tx) => tx.orders.insert(order));
@@ -57,7 +57,6 @@ describe.each(['development', 'production'] as const)('in %s, the keys that a co
       tables,
       events,
       projections: [folded],
-      mode,
       ...(streamsAsState && { streamsAsState }),
     });
     const batch = store.transact((tx) => {
@@ -71,7 +70,7 @@ describe.each(['development', 'production'] as const)('in %s, the keys that a co
 
   it('leave each reader its own copy of the bytes', () => {
     const files = table(t.strict({ id: t.number, note: Note, content: bytes }), { primaryKey: 'id' });
-    const store = createStore({ tables: { files }, mode });
+    const store = createStore({ tables: { files } });
     const file = { id: 1, note: undefined, content: Uint8Array.of(1) };
     store.transact((tx) => tx.files.insert(file)).result.content.fill(2);
     store.now().files.getOrThrow(1).content.fill(3);

@@ -34,9 +34,9 @@ const SCHEMAS = {
   Zod: z.object({ id: z.number(), tag: z.string(), parts: z.unknown() }),
 };
 
-describe.each(['development', 'production'] as const)('in %s', (mode) => {
+describe('stored bytes', () => {
   describe.each(Object.entries(SCHEMAS))('the bytes in a row of %s', (_, schema) => {
-    const options = { mode, tables: { files: table(schema as typeof File, { primaryKey: 'id', indexes }) } };
+    const options = { tables: { files: table(schema as typeof File, { primaryKey: 'id', indexes }) } };
 
     it.each<[string, (store: Store) => unknown]>([
       ['get', (store) => modify(store.now().files.get(1))],
@@ -79,7 +79,7 @@ describe.each(['development', 'production'] as const)('in %s', (mode) => {
   });
 
   it('returns a row with bytes once from a query that finds it in two ranges', () => {
-    const store = filesWith({ mode });
+    const store = filesWith();
     store.transact((tx) => {
       for (let id = 2; id < 100; id++) tx.files.put({ ...file(id), tag: 'b' });
     });
@@ -87,7 +87,7 @@ describe.each(['development', 'production'] as const)('in %s', (mode) => {
   });
 
   it('gives the writer and each subscriber their own bytes of a batch', () => {
-    const store = filesWith({ mode });
+    const store = filesWith();
     const received: unknown[] = [];
     store
       .changes()
@@ -101,13 +101,13 @@ describe.each(['development', 'production'] as const)('in %s', (mode) => {
   });
 
   it('returns a row without bytes as it is stored', () => {
-    const store = createStore({ mode, tables: { notes: table(SCHEMAS['unknown data'], { primaryKey: 'id' }) } });
+    const store = createStore({ tables: { notes: table(SCHEMAS['unknown data'], { primaryKey: 'id' }) } });
     const { result } = store.transact((tx) => tx.notes.put({ id: 1, tag: 'a', parts: [{}] }));
     expect(store.now().notes.get(1)).toBe(result);
   });
 
   it('copies bytes under the key `__proto__`', () => {
-    const store = createStore({ mode, tables: { notes: table(SCHEMAS['unknown data'], { primaryKey: 'id' }) } });
+    const store = createStore({ tables: { notes: table(SCHEMAS['unknown data'], { primaryKey: 'id' }) } });
     const entries = [['__proto__', Uint8Array.of(1)]] as const;
     store.transact((tx) => tx.notes.put({ id: 1, tag: 'a', parts: Object.fromEntries(entries) }));
     expect(Object.entries(store.now().notes.get(1)!.parts as object)).toEqual(entries);
@@ -115,14 +115,14 @@ describe.each(['development', 'production'] as const)('in %s', (mode) => {
 
   it('gives copies to the callbacks of an index', () => {
     const spec = { by: (row: unknown) => [modify(row)] as const, where: (row: unknown) => modify(row) > 0 };
-    const store = filesWith({ mode, tables: { files: table(File, { primaryKey: 'id', indexes: { spec } }) } });
+    const store = filesWith({ tables: { files: table(File, { primaryKey: 'id', indexes: { spec } }) } });
     expect(store.now().files.get(1)).toEqual(file());
   });
 
   it.each([json, avro])('gives copies of the rows of a snapshot, also to an upgrade', async (codec) => {
     const snapshot = await readSnapshot(await filesWith({ codec }).snapshot().toBytes(), { codec });
     const upgrades = [upgrade({ name: 'u', from: tables, to: tables, run: (old) => void modify(old.files.get(1)) })];
-    const store = createStore({ mode, tables, events, codec, snapshot, upgrades });
+    const store = createStore({ tables, events, codec, snapshot, upgrades });
     modify(store.now().files.get(1));
     expect(store.now().files.get(1)).toEqual(file());
   });
@@ -138,18 +138,18 @@ describe.each(['development', 'production'] as const)('in %s', (mode) => {
         Seen: (_tx, { data }, { meta }) => void [modify(data), modify(meta)],
       },
     });
-    const store = filesWith({ mode, projections: [folds] });
+    const store = filesWith({ projections: [folds] });
     store.transact((tx) => tx.emit('Seen', seen()), { meta: seen() });
     expect(store.now().files.get(1)).toEqual(file());
     expect(store.batch(2)).toMatchObject({ meta: seen(), events: [{ data: seen() }] });
   });
 });
 
-describe('a fold that sorts a list of its event in production', () => {
+describe('a fold that sorts a list of its event', () => {
   const on = { Seen: (_tx: unknown, { data }: { data: { bids: number[] } }) => void data.bids.sort((a, b) => a - b) };
   const loggedBids = (options: object): unknown => {
     const projections = [projection({ name: 'best', tables: { counts }, events, on })];
-    const store = filesWith({ mode: 'production', projections, ...options });
+    const store = filesWith({ projections, ...options });
     return store.transact((tx) => tx.emit('Seen', seen())).events[0]!.data.bids;
   };
 
@@ -157,13 +157,13 @@ describe('a fold that sorts a list of its event in production', () => {
     expect(loggedBids({})).toEqual([1, 3, 2]);
   });
 
-  it('sorts the event under the rules of version 0', () => {
-    expect(loggedBids(olderRules({}))).toEqual([1, 2, 3]);
+  it('sorts the event under the rules of version 0 in production mode', () => {
+    expect(loggedBids(olderRules({ mode: 'production' }))).toEqual([1, 2, 3]);
   });
 });
 
 it('shares bytes in production, and one copy in development, under the rules of version 0', () => {
-  const production = filesWith({ mode: 'production', ...olderRules({}) });
+  const production = filesWith(olderRules({ mode: 'production' }));
   const read = production.transact((tx) => [modify(tx.files.get(1)), tx.files.get(1)!.parts[0]![0]]);
   expect(read.result).toEqual([1, 7]);
   const development = filesWith(olderRules({}));

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 
 import { bytes, createStore, date, MemoirError, table, type Transaction } from '../../../../src/entries/index.js';
 
-// Passes every kind of JavaScript value to the fields of a table, in both modes. An invalid one must throw a
+// Passes every kind of JavaScript value to the fields of a table. An invalid one must throw a
 // MemoirError that says what to do, and change nothing.
 
 interface Tree {
@@ -49,11 +49,10 @@ const items = table(Item, {
     byWhen: { on: ['when'], sparse: true },
   },
 });
-const MODES = ['development', 'production'] as const;
 const STORED_ROW = { id: 'a', text: 'x', map: { one: 1 }, when: new Date(5), list: ['p'] };
 
-function open(mode: (typeof MODES)[number]) {
-  const store = createStore({ tables: { items }, mode, rowBytesMax: 100_000 });
+function open() {
+  const store = createStore({ tables: { items }, rowBytesMax: 100_000 });
   store.transact((tx) => tx.items.insert(STORED_ROW));
   return store;
 }
@@ -108,12 +107,9 @@ class Point {
   readonly x = 1;
 }
 
-const TRAPS = {
-  development: ['getPrototypeOf', 'ownKeys', 'getOwnPropertyDescriptor', 'get'],
-  production: ['getPrototypeOf', 'ownKeys', 'get'],
-};
+const TRAPS = ['getPrototypeOf', 'ownKeys', 'getOwnPropertyDescriptor', 'get'];
 
-describe.each(MODES)('a store in %s mode', (mode) => {
+describe('a store', () => {
   it.each<[string, unknown]>([
     ['undefined', undefined],
     ['null', null],
@@ -129,10 +125,9 @@ describe.each(MODES)('a store in %s mode', (mode) => {
     ['a promise', Promise.resolve({ id: 'z' })],
     ['an empty object', {}],
     ['a revoked proxy', revoked],
-    // Production mode does not read property descriptors.
-    ...TRAPS[mode].map((name): [string, unknown] => [`a proxy that throws in ${name}`, trap(name)]),
+    ...TRAPS.map((name): [string, unknown] => [`a proxy that throws in ${name}`, trap(name)]),
   ])('rejects a row that is %s', (_, row) => {
-    const store = open(mode);
+    const store = open();
     for (const statement of ['insert', 'put'] as const)
       expect(rejection(store, (tx) => tx.items[statement](row as never)).code).toBe('RowInvalid');
     expect(['RowInvalid', 'KeyChanged']).toContain(
@@ -150,7 +145,7 @@ describe.each(MODES)('a store in %s mode', (mode) => {
     ['a proxy that throws', trap('ownKeys')],
     ['a promise', Promise.resolve({})],
   ])('rejects a patch that is %s', (_, patch) => {
-    expect(rejection(open(mode), (tx) => tx.items.update('a', patch as never)).code).toBe('RowInvalid');
+    expect(rejection(open(), (tx) => tx.items.update('a', patch as never)).code).toBe('RowInvalid');
   });
 
   it.each<[string, string, unknown, string?]>([
@@ -234,7 +229,7 @@ describe.each(MODES)('a store in %s mode', (mode) => {
     ['rejected by a custom codec', 'even', { n: 3 }],
     ['one that makes a custom codec throw', 'even', null],
   ])('rejects a value that is %s, in the field %s', (_, field, value, path = field) => {
-    const store = open(mode);
+    const store = open();
     const row = { ...STORED_ROW, id: 'z', text: 'z', [field]: value };
     const writes: ((tx: Tx) => unknown)[] = [
       (tx) => tx.items.insert(row),
@@ -264,13 +259,13 @@ describe.each(MODES)('a store in %s mode', (mode) => {
     ],
   ])('rejects unknown fields: %s', (_, extra) => {
     const row = Object.defineProperties({ id: 'z' }, Object.getOwnPropertyDescriptors(extra));
-    const error = rejection(open(mode), (tx) => tx.items.insert(row));
+    const error = rejection(open(), (tx) => tx.items.insert(row));
     expect(error.code).toBe('UnknownField');
     expect(error.path).toMatch(/age|size|Text|__proto__|constructor|toString|hidden/);
   });
 
   it('accepts the names of members of Object.prototype as keys of records and as ids', () => {
-    const store = open(mode);
+    const store = open();
     const names = ['__proto__', 'constructor', 'toString', 'hasOwnProperty', 'valueOf', ''];
     const map = JSON.parse(`{${names.map((name, i) => `${JSON.stringify(name)}: ${i}`).join(',')}}`) as Record<
       string,
@@ -299,7 +294,7 @@ describe.each(MODES)('a store in %s mode', (mode) => {
     let prototype: unknown = Object.prototype;
     try {
       const nested = table(Nested, { primaryKey: 'id' });
-      const store = createStore({ tables: { nested }, mode });
+      const store = createStore({ tables: { nested } });
       const row = JSON.parse('{"id": "a", "inner": {"__proto__": {"evil": "yes"}}}') as never;
       const { inner } = store.transact((tx) => tx.nested.insert(row)).result;
       expect(Object.getOwnPropertyNames(inner)).toEqual(['__proto__']);
@@ -326,7 +321,7 @@ describe.each(MODES)('a store in %s mode', (mode) => {
     ],
   ])('never stores an invalid row if a property changes between reads: %s', (_, make) => {
     for (const field of ['even', 'data', 'map', 'either', 'n']) {
-      const store = open(mode);
+      const store = open();
       let reads = 0;
       const changing = make(() => ++reads);
       const value =
@@ -361,15 +356,15 @@ describe.each(MODES)('a store in %s mode', (mode) => {
         throw new Error('error of the getter');
       },
     };
-    expect(rejection(open(mode), (tx) => tx.items.insert(row))).toMatchObject({ code: 'RowInvalid', path: 'text' });
+    expect(rejection(open(), (tx) => tx.items.insert(row))).toMatchObject({ code: 'RowInvalid', path: 'text' });
     const nested = { id: 'z', data: { list: [row] } };
-    expect(rejection(open(mode), (tx) => tx.items.insert(nested)).path).toContain('data.list.0');
+    expect(rejection(open(), (tx) => tx.items.insert(nested)).path).toContain('data.list.0');
   });
 });
 
-describe('a store in development mode', () => {
+describe('the checks of a row', () => {
   it('rejects accessors in rows, patches and nested data', () => {
-    const store = open('development');
+    const store = open();
     const accessor = {
       get text() {
         return 'z';
@@ -387,14 +382,14 @@ describe('a store in development mode', () => {
   });
 
   it('rejects names that are symbols', () => {
-    const [store, extra] = [open('development'), { [Symbol('age')]: 5 }];
+    const [store, extra] = [open(), { [Symbol('age')]: 5 }];
     expect(rejection(store, (tx) => tx.items.insert({ id: 'z', ...extra })).code).toBe('UnknownField');
     expect(rejection(store, (tx) => tx.items.update('a', extra)).path).toBe('Symbol(age)');
   });
 
   it('shortens long values in error messages', () => {
-    const error = rejection(open('development'), (tx) => tx.items.insert({ id: 'z', n: 'x'.repeat(5000) as never }));
+    const error = rejection(open(), (tx) => tx.items.insert({ id: 'z', n: 'x'.repeat(5000) as never }));
     expect(error.message).toContain('xxx...');
-    expect(rejection(open('development'), (tx) => tx.items.getOrThrow('y'.repeat(99_999))).message).toContain('yyy...');
+    expect(rejection(open(), (tx) => tx.items.getOrThrow('y'.repeat(99_999))).message).toContain('yyy...');
   });
 });

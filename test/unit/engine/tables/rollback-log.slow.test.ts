@@ -7,7 +7,7 @@ describe('a transaction that is rolled back', () => {
   it('leaves no memory behind, even after hundreds of thousands of writes', () => {
     const Item = t.strict({ id: t.string, n: t.number });
     const tables = { items: table(Item, { primaryKey: 'id', indexes: { byN: ['n'] } }) };
-    const store = createStore({ tables, mode: 'production' });
+    const store = createStore({ tables });
     const ids = Array.from({ length: 80_000 }, (_, n) => `i${n}`);
     store.transact((tx) => ids.forEach((id, n) => tx.items.insert({ id, n })));
     // Reads the indexes, whose entries are deferred until then.

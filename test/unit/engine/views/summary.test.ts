@@ -14,16 +14,15 @@ import { allowWarnings } from '../../../support/assertions/warnings.js';
 allowWarnings('CallOutsideTransaction');
 
 const tasks = table(t.strict({ id: t.number }), { primaryKey: 'id', indexes: { down: { by: ({ id }) => [-id] } } });
-// In development, a table with Dates is behind a proxy.
 const days = table(t.strict({ id: t.number, on: date }), { primaryKey: 'id' });
 const tables = { tasks, days };
 const shown = (value: unknown) => inspect(value, { breakLength: Infinity, compact: true });
 const ids = (...list: number[]) => list.map((id) => `{ id: ${id} }`).join(', ');
 const DAY = '{ id: 1, on: 1970-01-01T00:00:00.000Z }';
 
-describe.each(['development', 'production'] as const)('console.log in %s', (mode) => {
+describe('console.log', () => {
   const open = (options = {}) => {
-    const store = createStore({ tables, mode, ...options });
+    const store = createStore({ tables, ...options });
     store.transact((tx) => {
       for (let id = 1; id <= 7; id++) tx.tasks.insert({ id });
       tx.days.insert({ id: 1, on: new Date(0) });

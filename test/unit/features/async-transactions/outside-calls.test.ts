@@ -8,9 +8,9 @@ const tables = { rooms: table(t.strict({ id: t.string }), { primaryKey: 'id' }) 
 const events = { Booked: t.strict({}) };
 const pause = () => new Promise((resolve) => setTimeout(resolve));
 
-function create(mode: 'development' | 'production' = 'development') {
+function create() {
   const warnings: unknown[] = [];
-  const store = createStore({ tables, events, mode, stateHash: true, onError: (warning) => warnings.push(warning) });
+  const store = createStore({ tables, events, stateHash: true, onError: (warning) => warnings.push(warning) });
   const put = (id: string) => store.transact((tx) => tx.rooms.put({ id }));
   return { store, put, warnings };
 }
@@ -53,35 +53,31 @@ const READS: Record<string, (created: Created) => unknown> = {
 
 // A browser has no async context.
 describe.runIf('process' in globalThis)('a call through the store in the body of transactAsync', () => {
-  it.each(Object.entries(WRITES))('warns of %s, also after an await, but only in development', async (path, call) => {
-    for (const mode of ['development', 'production'] as const) {
-      const created = create(mode);
-      created.put('blue');
-      await created.store.transactAsync(async () => {
-        await pause();
-        await call(created);
-      });
-      expect(created.warnings).toMatchObject(mode === 'production' ? [] : [{ reason: 'CallOutsideTransaction', path }]);
-    }
+  it.each(Object.entries(WRITES))('warns of %s, also after an await', async (path, call) => {
+    const created = create();
+    created.put('blue');
+    await created.store.transactAsync(async () => {
+      await pause();
+      await call(created);
+    });
+    expect(created.warnings).toMatchObject([{ reason: 'CallOutsideTransaction', path }]);
   });
 
-  it.each(Object.entries(READS))('refuses %s, also after an await, in both modes', async (name, read) => {
+  it.each(Object.entries(READS))('refuses %s, also after an await', async (name, read) => {
     const [path] = name.split(' ');
-    for (const mode of ['development', 'production'] as const) {
-      const created = create(mode);
-      created.put('blue');
-      const outcome = created.store.transactAsync(async (tx) => {
-        tx.rooms.put({ id: 'red' });
-        await pause();
-        await read(created);
-      });
-      await expect(outcome).rejects.toMatchObject({ code: 'UntrackedRead', path });
-      expect([created.store.head, created.warnings]).toEqual([1, []]);
-    }
+    const created = create();
+    created.put('blue');
+    const outcome = created.store.transactAsync(async (tx) => {
+      tx.rooms.put({ id: 'red' });
+      await pause();
+      await read(created);
+    });
+    await expect(outcome).rejects.toMatchObject({ code: 'UntrackedRead', path });
+    expect([created.store.head, created.warnings]).toEqual([1, []]);
   });
 
   it('allows a fixed point that is still the head, an earlier view, and the body of `transact`', async () => {
-    const { store, put } = create('production');
+    const { store, put } = create();
     const { offset, at } = store.batch(put('blue').offset);
     const before = store.now();
     await expect.poll(() => Date.now()).toBeGreaterThan(at);

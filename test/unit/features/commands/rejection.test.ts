@@ -7,10 +7,9 @@ import { MemoirError } from '../../../../src/entries/index.js';
 import { command, tables } from '../../../support/state-machines/row-machine.js';
 
 /** A machine whose command `fail` writes a row and then throws a value. */
-const throwing = (mode: 'development' | 'production', thrown: () => unknown) =>
+const throwing = (thrown: () => unknown) =>
   createFsm({
     tables,
-    mode,
     commands: {
       fail: command(
         t.strict({}),
@@ -48,15 +47,13 @@ describe('a command that throws', () => {
     ['an error of another store, which is full', () => new MemoirError('HistoryFull', 'full'), 'HistoryFull'],
     ['an error of another store, which is closed', () => new MemoirError('StoreClosed', 'closed'), 'StoreClosed'],
   ])('is rejected, and appends one batch without changes: %s', (_, thrown, expected) => {
-    for (const mode of ['development', 'production'] as const) {
-      const fsm = throwing(mode, thrown);
-      const data = (name: 'fail' | 'ask') => fsm.encode(name, {}, { at: 0 });
-      const answer = fsm.apply({ index: 1, term: 1, data: data('fail') });
-      expect(answer).toMatchObject({ status: 'rejected', code: expected, index: 1, offset: 1 });
-      expect(typeof (answer as { message?: unknown }).message).toBe('string');
-      expect([fsm.appliedIndex, fsm.store.head, fsm.store.now().rows.size]).toEqual([1, 1, 0]);
-      expect(fsm.apply({ index: 2, term: 1, data: data('ask') })).toMatchObject({ status: 'accepted', offset: 2 });
-    }
+    const fsm = throwing(thrown);
+    const data = (name: 'fail' | 'ask') => fsm.encode(name, {}, { at: 0 });
+    const answer = fsm.apply({ index: 1, term: 1, data: data('fail') });
+    expect(answer).toMatchObject({ status: 'rejected', code: expected, index: 1, offset: 1 });
+    expect(typeof (answer as { message?: unknown }).message).toBe('string');
+    expect([fsm.appliedIndex, fsm.store.head, fsm.store.now().rows.size]).toEqual([1, 1, 0]);
+    expect(fsm.apply({ index: 2, term: 1, data: data('ask') })).toMatchObject({ status: 'accepted', offset: 2 });
   });
 
   it('is rejected if it applies another entry', () => {

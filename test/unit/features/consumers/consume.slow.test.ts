@@ -243,7 +243,7 @@ describe('batches that arrive while a consumer is busy', () => {
   it.each<[Policy]>([['latest'], ['drop'], ['coalesceByKey']])(
     'take constant memory with the policy %s, even if the consumer hangs',
     (policy) => {
-      const { store, put } = open({ keep: { batches: 16 }, mode: 'production' });
+      const { store, put } = open({ keep: { batches: 16 } });
       store.consume(() => new Promise(() => undefined), { policy });
       put();
       const before = heap();

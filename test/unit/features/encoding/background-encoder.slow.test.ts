@@ -23,7 +23,7 @@ function write(store: Store<typeof tables>, count: number): unknown[] {
 }
 
 const body = new Uint8Array(60);
-const codec = { encode: () => body, decoder: undefined as never, fingerprint: '', frozen: false };
+const codec = { encode: () => body, decoder: undefined as never, fingerprint: '' };
 
 /** A log with ten segments. */
 function filledLog(): EncodedLog {

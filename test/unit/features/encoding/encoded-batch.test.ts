@@ -12,7 +12,7 @@ const { encoder, decoder, schema } = batchFormat(json, {
   tables: [{ name: 'items', version: 1, primaryKey: ['k'], bare: true, row }],
   events: undefined,
 });
-const codec = { encode: (batch: AnyBatch) => encoder.encode(batch), decoder, frozen: false, ...schema };
+const codec = { encode: (batch: AnyBatch) => encoder.encode(batch), decoder, ...schema };
 
 function batchOf(offset: number): AnyBatch {
   const after = { k: `k${offset}` };

@@ -36,7 +36,7 @@ function encodeAll(log: EncodedLog): number {
     encoded++;
     return encoder.encode(batch);
   };
-  while (log.encodeStep({ encode, decoder, fingerprint: schema.fingerprint, frozen: true }));
+  while (log.encodeStep({ encode, decoder, fingerprint: schema.fingerprint }));
   return encoded;
 }
 

@@ -25,7 +25,7 @@ function shared(writers: 'one' | 'many'): LogPlan {
 
 async function open(log: LogPlan, projections: readonly Projection[], options = {}) {
   const own = { log, projections: projections as [], retain: 'all', rebuild: 'online', ...options } as const;
-  const store = await openStore({ tables, events, mode: 'production', onError() {}, ...own });
+  const store = await openStore({ tables, events, onError() {}, ...own });
   onTestFinished(() => store.close());
   return store;
 }

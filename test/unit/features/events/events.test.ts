@@ -12,6 +12,7 @@ import {
 } from '../../../../src/entries/index.js';
 import { avro } from '../../../../src/entries/avro.js';
 import { errorOf } from '../../../support/assertions/thrown-errors.js';
+import { olderRules } from '../../../support/stores/older-rules.js';
 
 const tables = { orders: table(t.strict({ id: t.string, total: t.number }), { primaryKey: 'id' }) };
 const events = {
@@ -79,23 +80,19 @@ describe('tx.emit', () => {
     });
   });
 
-  it('stores a normalized copy, frozen in development mode', () => {
+  it('stores a normalized copy, and returns another one', () => {
     const given = { order: 'o', lines: [{ sku: 'a', n: -0 }] };
     const at = new Date(5);
-    for (const mode of ['development', 'production'] as const) {
-      const store = open({ mode });
-      const [first, second] = store.transact((tx) => {
-        tx.emit('Placed', given);
-        tx.emit('Shipped', { at });
-      }).events;
-      given.lines[0]!.sku = 'changed';
-      at.setTime(9);
-      expect(first!.data).toStrictEqual({ order: 'o', lines: [{ sku: 'a', n: 0 }] });
-      expect(second!.data).toStrictEqual({ at: new Date(5) });
-      expect(Object.isFrozen(first!.data)).toBe(mode === 'development');
-      given.lines[0]!.sku = 'a';
-      at.setTime(5);
-    }
+    const store = open();
+    const [first, second] = store.transact((tx) => {
+      tx.emit('Placed', given);
+      tx.emit('Shipped', { at });
+    }).events;
+    given.lines[0]!.sku = 'changed';
+    at.setTime(9);
+    expect(first!.data).toStrictEqual({ order: 'o', lines: [{ sku: 'a', n: 0 }] });
+    expect(second!.data).toStrictEqual({ at: new Date(5) });
+    expect(Object.isFrozen(first!.data)).toBe(false);
   });
 
   it.each<[string, unknown, object]>([
@@ -146,12 +143,13 @@ describe('tx.emit', () => {
       expect(errorOf(() => tx.emit('Placed', { order: 'o', lines: cyclic } as never)).code).toBe('EventInvalid');
       const throwing = new Proxy({}, { get: () => throwError(), ownKeys: () => throwError() });
       expect(errorOf(() => tx.emit('Placed', throwing as never)).code).toBe('EventInvalid');
-      // Development mode rejects a getter without calling it.
+      // A getter is refused without being called.
       expect(errorOf(() => tx.emit('Placed', emitting, { stream: 's' }))).toMatchObject({ path: 'order' });
       return tx.emit('Noted', {}, { stream: 's' }).position;
     });
     expect(result).toBe(1);
-    const production = open({ mode: 'production' });
+    // An old entry in production mode calls the getter.
+    const production = open(olderRules({ version: 2, mode: 'production' }));
     const batch = production.transact((tx) => {
       const order = () => String(tx.emit('Noted', {}, { stream: 's' }).position);
       return tx.emit(

@@ -109,7 +109,7 @@ it('returns a small diff of many batches in a full heap', async () => {
 
 it('keeps each version once, and serves a page of a history that does not fit', async () => {
   const heap = useSmallHeap();
-  const store = await openDocs(join(folder, 'history'), { mode: 'production' });
+  const store = await openDocs(join(folder, 'history'));
   await save(store, 40);
   const [first, second] = await store.history('docs', 0);
   expect(second!.before).toBe(first!.after);

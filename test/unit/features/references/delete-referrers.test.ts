@@ -100,7 +100,7 @@ describe('the deletion of a row', () => {
       primaryKey: 'id',
       references: { of: { fields: ['of'], to: 'self', onDelete: 'cascade' } },
     });
-    const store = createStore({ tables: { parts }, mode: 'production' });
+    const store = createStore({ tables: { parts } });
     const count = 30_000;
     store.transact((tx) => {
       for (let id = 0; id < count; id++) tx.parts.insert({ id, of: id === 0 ? null : id - 1 });

@@ -54,7 +54,7 @@ describe('under a load that leaves no turn idle', () => {
       return file;
     };
     const log = new SimulatedHost().plan(disk, { segmentBytes: 2 * MIB });
-    await using store = await openStore({ tables, mode: 'production', log });
+    await using store = await openStore({ tables, log });
     let longestTail = 0;
     for (let n = 0; n < 28 * UPDATES_PER_MIB; n++) {
       await Promise.all([store.transact((tx) => tx.notes.put(noteOf(n))), platform.pause()]);
@@ -71,7 +71,7 @@ describe('under a load that leaves no turn idle', () => {
     const put = blocks.put.bind(blocks);
     blocks.put = (name, bytes) => takeTurns().then(() => put(name, bytes));
     const log: LogPlan = sharedLog(() => Promise.resolve(blocks), { name: 'notes', snapshotEvery: { batches: 1e6 } });
-    await using store = await openStore({ tables, mode: 'production', log, retain: 'all' });
+    await using store = await openStore({ tables, log, retain: 'all' });
     const updates = await updatesDuring(
       async (n) => store.transact((tx) => tx.notes.put(noteOf(n))),
       () => store.saveSnapshot(),

@@ -78,112 +78,109 @@ describe('a machine with a lineage', () => {
   });
 });
 
-describe.each([{ mode: 'development' }, { mode: 'production', codec: avro, idWindow: 100 }] as const)(
-  'a backup in $mode mode',
-  (given) => {
-    const options = { ...given, lineage: 'jobs' };
+describe.each([{}, { codec: avro, idWindow: 100 }] as const)('a backup with the options of case %#', (given) => {
+  const options = { ...given, lineage: 'jobs' };
 
-    async function loaded(backup: Uint8Array, fsm = machine(options), lineage = 'jobs-2'): Promise<RowMachine> {
-      await fsm.restoreBackup(backup, { lineage });
-      return fsm;
+  async function loaded(backup: Uint8Array, fsm = machine(options), lineage = 'jobs-2'): Promise<RowMachine> {
+    await fsm.restoreBackup(backup, { lineage });
+    return fsm;
+  }
+
+  it('starts a log at index 1, with equal states on a new machine and a used one', async () => {
+    const used = filled(options);
+    const backup = await bytesOf(used);
+    put(used, 4, 'lost');
+    const machines = [await loaded(backup), await loaded(backup, used)];
+    for (const fsm of machines) {
+      expect([fsm.appliedIndex, fsm.snapshot().term, fsm.offsetOf(0)]).toEqual([0, 0, 3]);
+      for (const index of [1, 3]) expect(put(fsm, index, `new${index}`).status).toBe('accepted');
+      expect(put(fsm, 1, 'again').status).toBe('repeated');
+      expect(ids(fsm)).toEqual(['new1', 'new3', 'old1', 'old2', 'old3']);
+      expect([0, 1, 2, 3].map((index) => fsm.offsetOf(index))).toEqual([3, 4, 4, 5]);
+      expect(fsm.store.batch(4).at).toBe(3);
     }
+    expect(await bytesOf(machines[0]!)).toEqual(await bytesOf(machines[1]!));
+  });
 
-    it('starts a log at index 1, with equal states on a new machine and a used one', async () => {
-      const used = filled(options);
-      const backup = await bytesOf(used);
-      put(used, 4, 'lost');
-      const machines = [await loaded(backup), await loaded(backup, used)];
-      for (const fsm of machines) {
-        expect([fsm.appliedIndex, fsm.snapshot().term, fsm.offsetOf(0)]).toEqual([0, 0, 3]);
-        for (const index of [1, 3]) expect(put(fsm, index, `new${index}`).status).toBe('accepted');
-        expect(put(fsm, 1, 'again').status).toBe('repeated');
-        expect(ids(fsm)).toEqual(['new1', 'new3', 'old1', 'old2', 'old3']);
-        expect([0, 1, 2, 3].map((index) => fsm.offsetOf(index))).toEqual([3, 4, 4, 5]);
-        expect(fsm.store.batch(4).at).toBe(3);
+  it('ends running readers, and refuses positions of the lost history', async () => {
+    const fsm = filled(options);
+    const backup = await bytesOf(fsm);
+    put(fsm, 4, 'lost');
+    const { next } = fsm.store.snapshotThenFollow((db) => db.rows.size);
+    const errors: unknown[] = [];
+    fsm.store.changes().subscribe({ error: (error: unknown) => errors.push(error) });
+    await loaded(backup, fsm);
+    for (const index of [1, 2]) put(fsm, index, `new${index}`);
+    expect(() => fsm.store.changes({ from: next })).toThrow(withCode('LineageChanged'));
+    expect(errors).toEqual([withCode('LineageChanged')]);
+  });
+
+  it('has snapshots that a program with any of its lineages restores', async () => {
+    const second = await loaded(await bytesOf(filled(options)));
+    const third = await loaded(await bytesOf(second), machine(options), 'jobs-3');
+    for (const index of [1, 2]) {
+      for (const lineage of ['jobs', 'jobs-2', 'jobs-3']) {
+        const restarted = machine({ ...options, lineage });
+        await restarted.restore(await bytesOf(third));
+        expect(stateOf(restarted)).toEqual(stateOf(third));
       }
-      expect(await bytesOf(machines[0]!)).toEqual(await bytesOf(machines[1]!));
-    });
+      put(third, index, 'new');
+    }
+    const newer = machine({ ...options, lineage: 'jobs-3' });
+    await expect(newer.restore(await bytesOf(second))).rejects.toThrow(withCode('LineageChanged'));
+  });
 
-    it('ends running readers, and refuses positions of the lost history', async () => {
-      const fsm = filled(options);
-      const backup = await bytesOf(fsm);
-      put(fsm, 4, 'lost');
-      const { next } = fsm.store.snapshotThenFollow((db) => db.rows.size);
-      const errors: unknown[] = [];
-      fsm.store.changes().subscribe({ error: (error: unknown) => errors.push(error) });
-      await loaded(backup, fsm);
-      for (const index of [1, 2]) put(fsm, index, `new${index}`);
-      expect(() => fsm.store.changes({ from: next })).toThrow(withCode('LineageChanged'));
-      expect(errors).toEqual([withCode('LineageChanged')]);
-    });
+  it('halts a machine that replays the new log without it', async () => {
+    const backup = await bytesOf(filled(options));
+    const leader = await loaded(backup);
+    const [data] = leader.setupEntries();
+    const entry = { index: 1, term: 1, data: data! };
+    leader.apply(entry);
+    for (const lineage of ['jobs', 'jobs-2']) {
+      const forgetful = machine({ ...options, lineage });
+      expect(errorOf(() => forgetful.apply(entry)).message).toContain('restoreBackup');
+      await loaded(backup, forgetful);
+      forgetful.apply(entry);
+      expect(stateOf(forgetful)).toEqual(stateOf(leader));
+    }
+  });
 
-    it('has snapshots that a program with any of its lineages restores', async () => {
-      const second = await loaded(await bytesOf(filled(options)));
-      const third = await loaded(await bytesOf(second), machine(options), 'jobs-3');
-      for (const index of [1, 2]) {
-        for (const lineage of ['jobs', 'jobs-2', 'jobs-3']) {
-          const restarted = machine({ ...options, lineage });
-          await restarted.restore(await bytesOf(third));
-          expect(stateOf(restarted)).toEqual(stateOf(third));
-        }
-        put(third, index, 'new');
-      }
-      const newer = machine({ ...options, lineage: 'jobs-3' });
-      await expect(newer.restore(await bytesOf(second))).rejects.toThrow(withCode('LineageChanged'));
-    });
+  it.each([true, false])('halts a machine with a later backup, or its old state (hash: %s)', async (stateHash) => {
+    const create = () => machine({ ...options, stateHash });
+    const old = filled(options);
+    const backup = await bytesOf(old);
+    const [data] = (await loaded(backup, create())).setupEntries();
+    put(old, 4, 'later');
+    const restarted = create();
+    await restarted.restore(backup);
+    for (const fsm of [await loaded(await bytesOf(old), create()), restarted, old]) {
+      const expected = { code: 'EntryInvalid', message: expect.stringContaining('and the offset 3') };
+      expect(errorOf(() => fsm.apply({ index: 1, term: 1, data: data! }))).toMatchObject(expected);
+      expect(errorOf(() => put(fsm, 9, 'next'))).toMatchObject(expected);
+    }
+  });
 
-    it('halts a machine that replays the new log without it', async () => {
-      const backup = await bytesOf(filled(options));
-      const leader = await loaded(backup);
-      const [data] = leader.setupEntries();
-      const entry = { index: 1, term: 1, data: data! };
-      leader.apply(entry);
-      for (const lineage of ['jobs', 'jobs-2']) {
-        const forgetful = machine({ ...options, lineage });
-        expect(errorOf(() => forgetful.apply(entry)).message).toContain('restoreBackup');
-        await loaded(backup, forgetful);
-        forgetful.apply(entry);
-        expect(stateOf(forgetful)).toEqual(stateOf(leader));
-      }
-    });
+  it('halts a machine with other rows at the same offset', async () => {
+    const other = machine(options);
+    for (const index of [1, 2, 3]) put(other, index, `other${index}`);
+    const [data] = (await loaded(await bytesOf(filled(options)))).setupEntries();
+    const fsm = await loaded(await bytesOf(other));
+    expect(() => fsm.apply({ index: 1, term: 1, data: data! })).toThrow(withCode('EntryInvalid'));
+  });
 
-    it.each([true, false])('halts a machine with a later backup, or its old state (hash: %s)', async (stateHash) => {
-      const create = () => machine({ ...options, stateHash });
-      const old = filled(options);
-      const backup = await bytesOf(old);
-      const [data] = (await loaded(backup, create())).setupEntries();
-      put(old, 4, 'later');
-      const restarted = create();
-      await restarted.restore(backup);
-      for (const fsm of [await loaded(await bytesOf(old), create()), restarted, old]) {
-        const expected = { code: 'EntryInvalid', message: expect.stringContaining('and the offset 3') };
-        expect(errorOf(() => fsm.apply({ index: 1, term: 1, data: data! }))).toMatchObject(expected);
-        expect(errorOf(() => put(fsm, 9, 'next'))).toMatchObject(expected);
-      }
-    });
+  it('has a check that may be proposed twice, and applied again', async () => {
+    const fsm = await loaded(await bytesOf(filled(options)));
+    const [data] = fsm.setupEntries();
+    const statuses = [1, 2, 1].map((index) => fsm.apply({ index, term: 1, data: data! }).status);
+    expect(statuses).toEqual(['accepted', 'accepted', 'repeated']);
+  });
 
-    it('halts a machine with other rows at the same offset', async () => {
-      const other = machine(options);
-      for (const index of [1, 2, 3]) put(other, index, `other${index}`);
-      const [data] = (await loaded(await bytesOf(filled(options)))).setupEntries();
-      const fsm = await loaded(await bytesOf(other));
-      expect(() => fsm.apply({ index: 1, term: 1, data: data! })).toThrow(withCode('EntryInvalid'));
-    });
-
-    it('has a check that may be proposed twice, and applied again', async () => {
-      const fsm = await loaded(await bytesOf(filled(options)));
-      const [data] = fsm.setupEntries();
-      const statuses = [1, 2, 1].map((index) => fsm.apply({ index, term: 1, data: data! }).status);
-      expect(statuses).toEqual(['accepted', 'accepted', 'repeated']);
-    });
-
-    it('of another cluster needs the new lineage in the program', async () => {
-      const backup = await bytesOf(filled({ ...options, lineage: 'staging' }));
-      await expect(loaded(backup)).rejects.toThrow(withCode('LineageChanged'));
-      expect(ids(await loaded(backup, machine({ ...options, lineage: 'jobs-2' })))).toHaveLength(3);
-    });
-  },
-);
+  it('of another cluster needs the new lineage in the program', async () => {
+    const backup = await bytesOf(filled({ ...options, lineage: 'staging' }));
+    await expect(loaded(backup)).rejects.toThrow(withCode('LineageChanged'));
+    expect(ids(await loaded(backup, machine({ ...options, lineage: 'jobs-2' })))).toHaveLength(3);
+  });
+});
 
 describe('restoreBackup', () => {
   it('refuses a lineage that is invalid or was used, and a snapshot without entries', async () => {

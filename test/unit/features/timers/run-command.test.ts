@@ -96,7 +96,7 @@ describe('a timer with a command', () => {
     const { options, errors } = manual();
     const draw = (more: object) => command(z.null(), () => Math.random(), more);
     const commands = { impure: draw({}), declared: draw({ deterministic: false }) };
-    const store = createStore({ tables, commands, ...options, mode: 'development' });
+    const store = createStore({ tables, commands, ...options });
     store.transact((tx) => Object.values(commands).forEach((one) => schedule(tx, one, null, { at: 0 })));
     expect(await store.fireTimers()).toEqual({ fired: 2, parked: 0 });
     await expect.poll(() => errors).toMatchObject([{ reason: 'ImpureCommand', path: 'commands.impure' }]);
@@ -209,7 +209,7 @@ it.each(['throws', 'catches', 'wraps'])(
       }
     });
     const look = commandOn({ orders: sales })(z.null(), ran);
-    const options = { tables: { orders: sales }, commands: { look }, log, retain: 'all', mode: 'production' } as const;
+    const options = { tables: { orders: sales }, commands: { look }, log, retain: 'all' } as const;
     const old = await openStore({ ...options, projections: [spent(1)] });
     for (let id = 1; id <= 100; id++) await old.transact((tx) => tx.orders.insert({ id, buyer: `b${id}`, cents: 1 }));
     await old.close();

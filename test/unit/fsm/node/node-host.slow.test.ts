@@ -104,7 +104,7 @@ describe.each([
     const reached = Promise.withResolvers<void>();
     const on = { changes: { jobs: () => reached.resolve() } };
     const projections = [projection({ name: 'copy', sources: v1.tables, tables: { copy: v1.tables.jobs }, on })];
-    const release = { ...v1, projections, mode: 'production' };
+    const release = { ...v1, projections };
     const nodes = [await open('n1', release), await open('n2', release)];
     await reached.promise;
     await closeAll(nodes);

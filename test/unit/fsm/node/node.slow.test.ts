@@ -288,13 +288,13 @@ it('keeps the streams of a node open and silent if the data do not fit its relea
   expect([seen, errors]).toMatchObject([[], [{ node: 'n2', reason: 'ReleaseDiffers' }]]);
 });
 
-it('refuses a migration step that could give each node other rows, also in production', async () => {
+it('refuses a migration step that could give each node other rows', async () => {
   const { open, errors } = testCluster({ hasFolders: true });
   const old = await open('n1');
   await old.run('add', { id: 'a', name: 'web' });
   await old.close();
   const migrate = { jobs: { 2: (job: object) => ({ ...job, urgent: Math.random() < 0.5 }) } };
-  const node = await open('n1', { ...v2, migrate, mode: 'production' });
+  const node = await open('n1', { ...v2, migrate });
   await expect(idsOf(node)).rejects.toThrow('Math.random');
   expect(errors).toMatchObject([{ reason: 'ReleaseDiffers' }]);
 });

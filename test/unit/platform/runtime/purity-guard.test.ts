@@ -188,15 +188,12 @@ function storeWith(at: () => number, options: object = {}) {
 }
 
 describe('a store with projections', () => {
-  it('rolls back a transaction whose fold reads the clock, but not in production', () => {
+  it('rolls back a transaction whose fold reads the clock', () => {
     const store = storeWith(() => Date.now());
     const insert = () => store.transact((tx) => tx.orders.insert({ id: 'o1' }));
     expect(insert).toThrow(expect.objectContaining({ code: 'ImpureFold', projection: 'seen', offset: 1 }) as Error);
     expect(insert).toThrow('a fold of seen used Date.now');
     expect([store.head, store.now().orders.size]).toEqual([0, 0]);
-    expect(
-      storeWith(() => Date.now(), { mode: 'production' }).transact((tx) => tx.orders.insert({ id: 'o1' })).offset,
-    ).toBe(1);
   });
 
   it('allows transactions and subscribers to read the clock', () => {

@@ -211,11 +211,10 @@ describe('a scan near the stack limit', () => {
 });
 
 describe('a command near the stack limit', () => {
-  it.each(['development', 'production'] as const)('halts the machine in %s, even if it catches the error', (mode) => {
+  it('halts the machine, even if it catches the error', () => {
     const command = commandOn(tables);
     const fsm = createFsm({
       tables,
-      mode,
       onInvalid: 'skip',
       commands: {
         put: command(t.strict({ i: t.number }), (tx, { i }) => void tx.rows.put(rowOf(i))),

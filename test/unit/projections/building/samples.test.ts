@@ -30,8 +30,8 @@ const withStateAt = (input: number, options = {}) =>
       ),
   });
 
-function filledStore(inputs = INPUTS, mode: 'development' | 'production' = 'development') {
-  const store = createStore({ events, mode });
+function filledStore(inputs = INPUTS) {
+  const store = createStore({ events });
   for (let n = 1; n <= inputs; n++) store.transact((tx) => tx.emit('Counted', { n }));
   return store;
 }
@@ -43,21 +43,17 @@ async function filledFolder(type: (i: number) => keyof typeof events = () => 'Co
   return log;
 }
 
-describe.each([
-  [300, 'development'],
-  [509, 'development'],
-  [1100, 'production'],
-] as const)('state in an operator that only input %i shows, in %s,', (input, mode) => {
+describe.each([300, 509, 1100])('state in an operator that only input %i shows', (input) => {
   const projections = [withStateAt(input)] as const;
   const inputs = input + 100;
   const hidden = { code: 'ProjectionFailed', reason: 'HiddenState', offset: input };
 
   it('fails the build of a background projection', async () => {
-    await expect(filledStore(inputs, mode).project(projections[0])).rejects.toMatchObject(hidden);
+    await expect(filledStore(inputs).project(projections[0])).rejects.toMatchObject(hidden);
   });
 
   it('fails readAt and timeline', async () => {
-    const store = filledStore(inputs, mode);
+    const store = filledStore(inputs);
     const reading = readAt(store, inputs, (db) => db.found.size, { projections });
     await expect(reading).rejects.toThrow('keeps state outside its tables');
     const sizes = timeline(store, (db) => db.found.size, { projections, to: inputs });
@@ -66,12 +62,12 @@ describe.each([
 
   it.each([false, true])('fails a rebuild, with keepRows: %s', async (keepRows) => {
     const log = await filledFolder(undefined, inputs);
-    const opening = openStore({ mode, events, projections: [withStateAt(input, { keepRows })], log });
+    const opening = openStore({ events, projections: [withStateAt(input, { keepRows })], log });
     await expect(opening).rejects.toMatchObject(hidden);
   });
 
   it('fails the build in a fork', async () => {
-    await expect(filledStore(inputs, mode).fork({ tables: {}, events, projections })).rejects.toMatchObject(hidden);
+    await expect(filledStore(inputs).fork({ tables: {}, events, projections })).rejects.toMatchObject(hidden);
   });
 });
 

@@ -36,14 +36,14 @@ const SKIPPED = [{ reason: 'CheckSkipped', projection: 'revenue', isWarning: tru
 const CHANGED = [{ code: 'ProjectionStale', reason: 'ProjectionRepaired', projection: 'revenue', isWarning: true }];
 
 describe('a fold that was changed without its version', () => {
-  it.each(['development', 'production'])('is repaired before the first read in %s, and once', async (mode) => {
+  it('is repaired before the first read, and once', async () => {
     const total = (expected: number) => (store: Store) => expect(store.read(revenue().read as never)).toBe(expected);
-    await run(revenue(), insert(2), { mode });
-    const errors = await run(revenue(gross), total(240), { mode });
+    await run(revenue(), insert(2));
+    const errors = await run(revenue(gross), total(240));
     expect(errors).toMatchObject(CHANGED);
     expect(errors[0]!.message).toMatch(/stored 200, folded 240.* `keepRows: true`/);
-    expect(await run(revenue(gross), total(240), { mode })).toEqual([]);
-    expect(await run(revenue(), total(200), { mode })).toMatchObject(CHANGED);
+    expect(await run(revenue(gross), total(240))).toEqual([]);
+    expect(await run(revenue(), total(200))).toMatchObject(CHANGED);
   });
 
   it('is repaired if the snapshot is at the head', async () => {
@@ -141,11 +141,11 @@ describe('a fold that was changed without its version', () => {
     const modifying = (order: Order): number => (order.id === 2 ? ++order.net : order.net);
     // The row is frozen, so the fold throws.
     const check = async (store: Store) => expect(await stateOf(store)).toEqual(state);
-    expect(await run(revenue(modifying), check, { mode: 'production' })).toMatchObject(SKIPPED);
+    expect(await run(revenue(modifying), check)).toMatchObject(SKIPPED);
   });
 });
 
-describe.each(['development', 'production'])('a fold over nested values, in %s', (mode) => {
+describe('a fold over nested values', () => {
   const Item = z.object({ id: z.int(), title: z.string(), at: z.date(), options: z.record(z.string(), z.string()) });
   type Item = z.infer<typeof Item>;
   const items = table(Item, { primaryKey: 'id' });
@@ -166,7 +166,7 @@ describe.each(['development', 'production'])('a fold over nested values, in %s',
       },
     });
     const errors: unknown[] = [];
-    const options = { tables: { items }, projections: [labels], log: fileLog({ dir }), mode: mode as never };
+    const options = { tables: { items }, projections: [labels], log: fileLog({ dir }) };
     await using store = await openStore({ ...options, onError: (error) => errors.push(error) });
     if (store.head === 0) {
       await store.transact((tx) => tx.items.insert(item));
@@ -227,7 +227,7 @@ describe('the verification', () => {
     const errors = await run(failing);
     expect(errors).toMatchObject(SKIPPED);
     expect(errors[0]!.message).toMatch(/JSON.* accept all batches.* `keepRows: true`/);
-    expect(await run(revenue(Math.random.bind(Math)), undefined, { mode: 'production' })).toMatchObject(CHANGED);
+    expect(await run(revenue(Math.random.bind(Math)))).toMatchObject(CHANGED);
   });
 
   it('reports a fold that throws for a batch after an erasure', async () => {

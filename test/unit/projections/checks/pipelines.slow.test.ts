@@ -1,4 +1,4 @@
-// The verification looks for state in the operators of a pipeline, also in production.
+// The verification looks for state in the operators of a pipeline.
 import { createStore, openStore, type MemoirError, type Projection } from 'memoir';
 import { pipeline, put } from 'memoir/folds';
 import { fileLog } from 'memoir/log/file';
@@ -27,7 +27,7 @@ async function reopened(written: Projection, opened = written, batches = 3) {
   const reasons: unknown[] = [];
   const onError = (error: unknown): void => void reasons.push((error as MemoirError).reason);
   const dir = testFolder();
-  const options = { mode: 'production', tables: { users }, events, retain: 'all', onError } as const;
+  const options = { tables: { users }, events, retain: 'all', onError } as const;
   const open = (one: Projection) =>
     openStore({ ...options, projections: [one], log: fileLog({ dir, fsync: 'never' }) });
   const first = await open(written);

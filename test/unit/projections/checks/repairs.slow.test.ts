@@ -35,7 +35,7 @@ async function open(projections: readonly Projection[], options: object = {}) {
   const reasons: unknown[] = [];
   const onError = (error: unknown) => void reasons.push((error as MemoirError).reason ?? error);
   const log = fileLog({ dir, fsync: 'never' });
-  const given = { tables: { orders }, events, log, retain: 'all', mode: 'production', onError } as const;
+  const given = { tables: { orders }, events, log, retain: 'all', onError } as const;
   const store = await openStore({ ...given, projections: projections as [ReturnType<typeof revenue>], ...options });
   onTestFinished(() => store.close());
   return { store, reasons, total: () => store.read(revenue().read) };

@@ -24,7 +24,6 @@ function storeWith(projections: readonly ReturnType<typeof counting>[]) {
     events: { Added: event(Added, { personal: [] }) },
     projections,
     onError,
-    mode: 'production',
   });
   const warned = () => {
     store.transact((tx) => tx.emit('Added', { copy: 'c1', format: 'hard' }));

@@ -25,7 +25,7 @@ const teams = join({
 const best = topN({ name: 'best', of: { tickets }, index: 'byHours', by: ['user'], n: 3 });
 
 function open() {
-  const store = createStore({ tables, projections: [teams, best], mode: 'production' });
+  const store = createStore({ tables, projections: [teams, best] });
   store.transact((tx) => {
     for (const id of [0, 1]) tx.users.insert({ id, team: 'a', seen: 0 });
     for (let id = 0; id < 20; id++) tx.tickets.insert({ id, user: id % 2, hours: 5 });

@@ -20,7 +20,7 @@ import {
 } from '../../../support/stores/payment-pipelines.js';
 
 async function watched(pipe: Pipe) {
-  const { store, pay } = paymentStore({ mode: 'production', projections: [totalsOf(pipe)] });
+  const { store, pay } = paymentStore({ projections: [totalsOf(pipe)] });
   using fork = await store.fork();
   const parts = internalsOf(fork)[FORK_LINK]!.parent;
   const definition = parts.projector!.definitions[0]!;

@@ -18,7 +18,7 @@ import {
 } from '../../../support/stores/payment-pipelines.js';
 
 function storeWith(...sums: readonly number[]) {
-  const { store, pay } = paymentStore({ mode: 'production' });
+  const { store, pay } = paymentStore();
   for (const sum of sums) pay('ada', sum);
   return store;
 }
@@ -28,7 +28,7 @@ const hidden = { code: 'Defect', reason: 'HiddenState', projection: 'totals', of
 describe('check() of a pipeline', () => {
   /** Commits each payment after a rollback, so that no transaction can check it. */
   function uncheckedStore(pipe: Pipe, ...sums: readonly number[]) {
-    const { store, pay } = paymentStore({ mode: 'production', projections: [totalsOf(pipe)] });
+    const { store, pay } = paymentStore({ projections: [totalsOf(pipe)] });
     for (const sum of sums) {
       restartSearch(store);
       pay('ada', sum);
@@ -43,7 +43,7 @@ describe('check() of a pipeline', () => {
   });
 
   it('finds state that shows only after 100,000 inputs', () => {
-    const { store, pay } = paymentStore({ mode: 'production', projections: [totalsOf(onlyAt(100_001))] });
+    const { store, pay } = paymentStore({ projections: [totalsOf(onlyAt(100_001))] });
     for (const length of [50_000, 50_000, 1]) pay('ada', ...Array.from({ length }, () => 1));
     expect(() => store.check()).toThrow(expect.objectContaining({ ...hidden, offset: 3 }) as Error);
   });

@@ -34,10 +34,10 @@ const failAt13 = rx.tap<Payment>(({ sum }) => {
   if (sum === 13) throw new Error('unlucky');
 });
 
-describe.each(['development', 'production'] as const)('a pipeline in `projections`, in %s', (mode) => {
+describe('a pipeline in `projections`', () => {
   function setUp(pipe: Pipe) {
     const { definition, subscriptions } = counted(pipe);
-    return { ...paymentStore({ mode, projections: [definition] }), definition, subscriptions };
+    return { ...paymentStore({ projections: [definition] }), definition, subscriptions };
   }
 
   it.each(Object.entries({ keyed, seeded }))('writes in the same batch, and supports asOf: %s', (_, pipe) => {
@@ -119,7 +119,7 @@ describe.each(['development', 'production'] as const)('a pipeline in `projection
 
   it('can replace folds, and ends the subscriptions of its rebuild', async () => {
     const folds = projection({ name: 'totals', sources: { users }, events, tables, on: { Paid: () => undefined } });
-    const { store, pay } = paymentStore({ mode, projections: [folds] });
+    const { store, pay } = paymentStore({ projections: [folds] });
     pay('ada', 1);
     pay('ada', 2, 3);
     const { definition, subscriptions } = counted(seeded);
@@ -131,7 +131,7 @@ describe.each(['development', 'production'] as const)('a pipeline in `projection
 
   it('subscribes once for each later batch with input, and for no other', () => {
     const { definition, subscriptions } = counted(keyed);
-    const store = createStore({ mode, tables: { users, others: users }, events, projections: [definition] });
+    const store = createStore({ tables: { users, others: users }, events, projections: [definition] });
     const pay = () => store.transact((tx) => tx.emit('Paid', { user: 'ada', sum: 1 }));
     for (let i = 0; i < 16; i++) pay();
     subscriptions.started = 0;
@@ -143,7 +143,7 @@ describe.each(['development', 'production'] as const)('a pipeline in `projection
   it('feeds other projections, and runs in the background as well', async () => {
     const totals = totalsOf(seeded);
     const bySum = groupBy({ name: 'bySum', of: totals.tables, by: 'sum', measures: { n: count() } });
-    const store = createStore({ mode, tables: { users }, events, projections: [bySum, totals] });
+    const store = createStore({ tables: { users }, events, projections: [bySum, totals] });
     for (const user of ['ada', 'bob']) store.transact((tx) => tx.emit('Paid', { user, sum: 2 }));
     expect([...store.now().bySum.scan()]).toEqual([{ sum: 2, n: 2 }]);
     expect((await store.project(totals)).now().totals.size).toBe(2);
@@ -157,7 +157,7 @@ describe.each(['development', 'production'] as const)('a pipeline in `projection
 
   it('keeps the indexes that it declares', () => {
     const options = { name: 'totals', sources: { users }, events, tables, indexes: { totals: ['bySum'] } };
-    const { store } = paymentStore({ mode, projections: [pipeline({ ...options, pipe: keyed })] });
+    const { store } = paymentStore({ projections: [pipeline({ ...options, pipe: keyed })] });
     expect(() => store.dropIndex('totals', 'bySum')).toThrow('projection totals');
   });
 });

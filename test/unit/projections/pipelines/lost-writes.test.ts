@@ -15,8 +15,8 @@ it.each<[string, Pipe]>([
   ['did not complete', (input) => keyed(input).pipe(tap(fail), retry({ delay: () => Promise.resolve() }))],
   ['put for totals without emitting', (input) => keyed(input).pipe(tap(({ row }) => put(input.saved.totals, row!)))],
   ['remove for totals without emitting', (input) => keyed(input).pipe(tap(() => remove(input.saved.totals, 'a')))],
-])('a pipeline stops in production, case %#: %s', async (message, pipe) => {
-  const { store, pay } = paymentStore({ mode: 'production' });
+])('a pipeline stops, case %#: %s', async (message, pipe) => {
+  const { store, pay } = paymentStore();
   const original = setInterval;
   pay('ada', 1, 2);
   await expect(store.project(totalsOf(pipe))).rejects.toThrow(message);
@@ -57,8 +57,8 @@ describe('writes that are created before any is emitted', () => {
     return [2, 3, 0].map((sum) => pay('ada', sum) && store.now().totals.get('ada')?.sum);
   }
 
-  it.each(['development', 'production'])('all count, in %s', (mode) => {
-    expect(totalsAfter({ mode })).toEqual([4, 10, 1]);
+  it('all count', () => {
+    expect(totalsAfter()).toEqual([4, 10, 1]);
   });
 
   it('all count in the background', async () => {

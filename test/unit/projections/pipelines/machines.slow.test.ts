@@ -32,7 +32,7 @@ const inSecondBatch =
   (input) =>
     rx.merge(unseeded(input), payments(input).pipe(rx.skip(1), rx.tap(fail), rx.ignoreElements()));
 
-describe.each(['development', 'production'] as const)('a machine in %s', (mode) => {
+describe('a machine', () => {
   it.each<[string, Pipe]>([
     ['writes other rows', unseeded],
     ['throws', inSecondBatch(() => JSON.parse('') as never)],
@@ -42,7 +42,6 @@ describe.each(['development', 'production'] as const)('a machine in %s', (mode) 
     const open = () => {
       const throughStore = command(z.null(), (): number | undefined => sumOf(machine.store.now()));
       const machine: ReturnType<typeof createFsm> = createFsm({
-        mode,
         tables: { users },
         events,
         projections: [totalsOf(pipe)],

@@ -4,10 +4,10 @@ import { expect, it } from 'vitest';
 import { pipeline, scanBy } from '../../../../src/entries/folds.js';
 import { createStore, table } from '../../../../src/entries/index.js';
 
-it.each(['development', 'production'] as const)('scanBy lets a step change its row in place (%s)', async (mode) => {
+it('scanBy lets a step change its row in place', async () => {
   const events = { Paid: t.type({ user: t.string, sum: t.number }) };
   const Total = t.type({ user: t.string, sum: t.number, parts: t.array(t.number) });
-  using store = createStore({ mode, events });
+  using store = createStore({ events });
   for (const [user, sum] of [
     ['a', 1],
     ['b', 2],

@@ -36,9 +36,9 @@ import {
 } from '../../../support/stores/payment-pipelines.js';
 import { eraseAsAdvised } from '../../../support/stores/erase-as-advised.js';
 
-describe.each(['development', 'production'] as const)('a pipeline in %s', (mode) => {
+describe('a pipeline', () => {
   it('infers its types, has caught up when it resolves, and shows each batch as a whole', async () => {
-    const { store, pay } = paymentStore({ mode });
+    const { store, pay } = paymentStore();
     for (let i = 0; i < 300; i++) pay('ada', 1, -1);
     const totals = await store.project(
       pipeline({
@@ -71,7 +71,7 @@ describe.each(['development', 'production'] as const)('a pipeline in %s', (mode)
   });
 
   it('gets changes and then events with their batch, once for each subscription', async () => {
-    const { store } = paymentStore({ mode });
+    const { store } = paymentStore();
     const seen: unknown[] = [];
     const { definition, subscriptions } = counted((input) =>
       merge(input.events, input.changes).pipe(
@@ -98,7 +98,7 @@ describe.each(['development', 'production'] as const)('a pipeline in %s', (mode)
   });
 
   it('reads its sources and its own writes, also by queries', async () => {
-    const { store, pay } = paymentStore({ mode });
+    const { store, pay } = paymentStore();
     store.transact((tx) => tx.users.put({ id: 'ada', city: 'York' }));
     pay('ada', 1, 1);
     const all = queryOn(tables)('totals', { where: { sum: 0 } });
@@ -136,7 +136,7 @@ describe.each(['development', 'production'] as const)('a pipeline in %s', (mode)
         ),
     ],
   ])('deletes rows with %s', async (_, deletions) => {
-    const { store, pay } = paymentStore({ mode });
+    const { store, pay } = paymentStore();
     pay('ada', 1);
     pay('bob', 2);
     store.transact((tx) => ['ada', 'nobody'].map((user) => tx.emit('Left', { user })));
@@ -145,7 +145,7 @@ describe.each(['development', 'production'] as const)('a pipeline in %s', (mode)
   });
 
   it.each(Object.entries({ keyed, seeded }))('resumes from a snapshot with a %s scan', async (_, pipe: Pipe) => {
-    const { store, pay } = paymentStore({ mode });
+    const { store, pay } = paymentStore();
     pay('ada', 1, 2);
     const snapshot = await readSnapshot(await (await store.project(totalsOf(pipe))).snapshot().toBytes());
     pay('ada', 4);
@@ -224,7 +224,7 @@ describe('a pipeline subscribes again', () => {
   });
 
   it('after a restore', async () => {
-    const { store, pay } = paymentStore({ mode: 'production' });
+    const { store, pay } = paymentStore();
     const empty = await store.snapshot().toBytes();
     pay('ada', 5);
     const { definition, subscriptions } = counted(seeded);
@@ -254,7 +254,7 @@ describe('a pipeline subscribes again', () => {
   });
 
   it('to recompute the batches before its snapshot for a dependent projection', async () => {
-    const { store, pay } = paymentStore({ mode: 'production' });
+    const { store, pay } = paymentStore();
     pay('ada', 1);
     pay('ada', 2);
     const { definition, subscriptions } = counted(seeded);
@@ -297,7 +297,7 @@ describe('a pipeline stops', () => {
         ),
     ],
   ])('without the writes of the batch, and reports once: %s', async (message, pipe) => {
-    const { store, pay, errors } = paymentStore({ mode: 'development' });
+    const { store, pay, errors } = paymentStore();
     const { definition, subscriptions } = counted(pipe);
     const totals = await store.project(definition);
     await expect(totals.waitFor(pay('ada', 1, 2))).rejects.toMatchObject({ code: 'StoreClosed' });
@@ -330,8 +330,8 @@ describe('a pipeline stops', () => {
     expect([totals.stats().tables.totals.rows, outside.observed]).toEqual([0, false]);
   });
 
-  it('at the result of a promise, also in production', async () => {
-    const { store, pay } = paymentStore({ mode: 'production' });
+  it('at the result of a promise', async () => {
+    const { store, pay } = paymentStore();
     pay('ada', 1);
     const pipe: Pipe = (input) => seeded(input).pipe(mergeMap((write) => Promise.resolve(write)));
     await expect(store.project(totalsOf(pipe))).rejects.toThrow('outside a batch');

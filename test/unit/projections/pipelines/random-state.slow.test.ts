@@ -108,7 +108,7 @@ function pipelineOf(flow: Flow, family: Family) {
   });
 }
 
-async function trial(seed: number, family: Family, mode: 'development' | 'production') {
+async function trial(seed: number, family: Family) {
   const next = seededRandom(`${seed}`);
   const below = (n: number): number => Math.floor(next() * n);
   const stages = Array.from({ length: below(3) }, () => STATELESS[below(STATELESS.length)]!);
@@ -119,7 +119,6 @@ async function trial(seed: number, family: Family, mode: 'development' | 'produc
 
   const reasons: unknown[] = [];
   const options = {
-    mode,
     tables: { users },
     events,
     projections: [pipelineOf(flow, family), refusing],
@@ -155,7 +154,7 @@ async function trial(seed: number, family: Family, mode: 'development' | 'produc
     for (const one of committed) input.next(one);
     try {
       const found = store.read((db) => new Map(Array.from(db.digests.scan(), (row) => [row.k, { ...row }])));
-      expect(found, `seed ${seed}, ${mode}`).toEqual(expected);
+      expect(found, `seed ${seed}`).toEqual(expected);
     } catch (error) {
       if ((error as MemoirError).reason !== 'HiddenState') throw error;
       refusedReads++;
@@ -206,14 +205,10 @@ async function trial(seed: number, family: Family, mode: 'development' | 'produc
 
 describe('a random pipeline', () => {
   it(
-    'with state has the right rows, or is refused, and has one hash in both modes',
+    'with state has the right rows, or is refused',
     async () => {
       const results = [];
-      for (const seed of SEEDS) {
-        const result = await trial(seed, 'stateful', 'development');
-        expect(await trial(seed, 'stateful', 'production'), `seed ${seed}`).toEqual(result);
-        results.push(result);
-      }
+      for (const seed of SEEDS) results.push(await trial(seed, 'stateful'));
       const failed = results.filter(({ failures }) => failures > 0);
       expect(failed.length).toBeGreaterThan(0.75 * SEEDS.length);
       expect(failed.some(({ refusedReads }) => refusedReads > 0)).toBe(true);
@@ -225,9 +220,7 @@ describe('a random pipeline', () => {
     'that is %s is right, and is never refused',
     async (family) => {
       const quiet = { failures: 0, refusedReads: 0, reports: 0 };
-      for (const seed of SEEDS)
-        for (const mode of ['development', 'production'] as const)
-          expect(await trial(seed, family, mode), `seed ${seed}`).toMatchObject(quiet);
+      for (const seed of SEEDS) expect(await trial(seed, family), `seed ${seed}`).toMatchObject(quiet);
     },
     10_000 * SEEDS.length,
   );

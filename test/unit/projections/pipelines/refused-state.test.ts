@@ -23,9 +23,9 @@ const failed = { code: 'ProjectionFailed', reason: 'HiddenState', projection: 't
 const refused = { code: 'ProjectionStale', reason: 'HiddenState' };
 const ones = (length: number) => Array.from({ length }, () => 1);
 
-describe.each(['development', 'production'] as const)('hidden state, in %s', (mode) => {
+describe('hidden state', () => {
   it('fails the transaction and each later one with input, and leaves the earlier rows readable', () => {
-    const { store, pay, errors } = paymentStore({ mode, projections: [totalsOf(unseeded)] });
+    const { store, pay, errors } = paymentStore({ projections: [totalsOf(unseeded)] });
     pay('ada', 3);
     for (const user of ['ada', 'ada', 'bob']) {
       const error = errorOf(() => pay(user, 4));
@@ -37,7 +37,7 @@ describe.each(['development', 'production'] as const)('hidden state, in %s', (mo
   });
 
   it('names the row only in the first error, which an erasure cannot reach', () => {
-    const { pay } = paymentStore({ mode, projections: [totalsOf(unseeded)] });
+    const { pay } = paymentStore({ projections: [totalsOf(unseeded)] });
     pay('Lovelace', 3);
     const [first, second] = [1, 2].map(() => errorOf(() => pay('Lovelace', 4))) as [MemoirError, MemoirError];
     expect([first.message.includes('Lovelace'), second.message.includes('Lovelace')]).toEqual([true, false]);
@@ -50,7 +50,7 @@ describe.each(['development', 'production'] as const)('hidden state, in %s', (mo
     const bySum = groupBy({ name: 'bySum', of: totals.tables, by: 'sum', measures: { n: count() } });
     const errors: unknown[] = [];
     const onError = (error: unknown) => void errors.push(error);
-    const store = createStore({ mode, tables: { users }, events, projections: [totals, bySum], onError });
+    const store = createStore({ tables: { users }, events, projections: [totals, bySum], onError });
     const pay = (sum: number) => store.transact((tx) => tx.emit('Paid', { user: 'ada', sum }));
     pay(3);
     restartSearch(store);
@@ -145,7 +145,7 @@ describe.each(['development', 'production'] as const)('hidden state, in %s', (mo
   });
 
   it('does not prevent an erasure', async () => {
-    const { store, pay } = paymentStore({ mode, projections: [totalsOf(unseeded)] });
+    const { store, pay } = paymentStore({ projections: [totalsOf(unseeded)] });
     store.transact((tx) => tx.users.put({ id: 'u1', city: 'York' }));
     pay('ada', 3);
     restartSearch(store);
@@ -156,7 +156,7 @@ describe.each(['development', 'production'] as const)('hidden state, in %s', (mo
   });
 
   it('fails a rebuild, which leaves the present pipeline and its rows', async () => {
-    const { store, pay } = paymentStore({ mode, projections: [totalsOf(keyed)] });
+    const { store, pay } = paymentStore({ projections: [totalsOf(keyed)] });
     for (const sum of [3, 4]) pay('ada', sum);
     await expect(store.rebuild(totalsOf(unseeded))).rejects.toMatchObject({ ...failed, offset: 2 });
     pay('ada', 5);
@@ -164,7 +164,7 @@ describe.each(['development', 'production'] as const)('hidden state, in %s', (mo
   });
 
   it('fails a transaction after any number of inputs', () => {
-    const { pay } = paymentStore({ mode, projections: [totalsOf(onlyAt(5001))] });
+    const { pay } = paymentStore({ projections: [totalsOf(onlyAt(5001))] });
     for (const length of [2000, 2000, 1000]) pay('ada', ...ones(length));
     expect(errorOf(() => pay('ada', 1))).toMatchObject({ ...failed, offset: 4 });
   });

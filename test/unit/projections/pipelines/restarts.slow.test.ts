@@ -24,7 +24,7 @@ function inBlocks() {
 
 function opener(log: () => unknown) {
   return async (totals: Projection, more: object = {}) => {
-    const options = { mode: 'production', tables: { users }, events, retain: 'all', onError() {}, ...more } as const;
+    const options = { tables: { users }, events, retain: 'all', onError() {}, ...more } as const;
     const store = await openStore({
       ...options,
       projections: [totals as ReturnType<typeof totalsOf>],

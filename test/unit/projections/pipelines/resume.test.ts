@@ -10,7 +10,7 @@ const save = async (store: { snapshot(): { toBytes(): Promise<Uint8Array> } }) =
 });
 
 it('refuses a snapshot from before an erasure if the projection cannot be rebuilt', async () => {
-  const { store, pay } = paymentStore({ keep: { batches: 10 }, mode: 'production' });
+  const { store, pay } = paymentStore({ keep: { batches: 10 } });
   const folds = projection({ name: 'folds', events, tables, on: { Paid: (tx, { data }) => void tx.totals.put(data) } });
   const [piped, folded] = [await store.project(totals), await store.project(folds)];
   store.transact((tx) => tx.users.put({ id: 'u1', city: 'Lovelace' }));

@@ -22,24 +22,24 @@ import { eraseAsAdvised } from '../../../support/stores/erase-as-advised.js';
 
 const hidden = (offset: number) => ({ reason: 'HiddenState', projection: 'totals', offset });
 
-describe.each(['development', 'production'] as const)('in %s, a store', (mode) => {
+describe('a store', () => {
   it('finds state that shows after many batches, and ends its second subscription', () => {
     const { definition, subscriptions } = counted(onlyAt(40));
-    const { store, pay } = paymentStore({ mode, projections: [definition] });
+    const { store, pay } = paymentStore({ projections: [definition] });
     for (let i = 1; i < 40; i++) pay('ada', 1);
     expect(() => pay('ada', 1)).toThrow(/before batch 40, totals "ada" is missing.*durable\.withLatestFrom/);
     expect([store.head, subscriptions.open]).toEqual([39, 0]);
   });
 
   it('finds a row that only the real subscription writes', () => {
-    const { pay } = paymentStore({ mode, projections: [totalsOf(onlyAt(1))] });
+    const { pay } = paymentStore({ projections: [totalsOf(onlyAt(1))] });
     pay('ada', 1);
     expect(() => pay('bob', 1)).toThrow('totals "bob" should not exist');
   });
 
   it('finds state although the pipeline has `keepRows: true`', () => {
     const kept = pipeline({ name: 'totals', sources: { users }, events, tables, keepRows: true, pipe: unseeded });
-    const { pay } = paymentStore({ mode, projections: [kept] });
+    const { pay } = paymentStore({ projections: [kept] });
     pay('ada', 1);
     expect(errorOf(() => pay('ada', 2))).toMatchObject(hidden(2));
   });
@@ -50,7 +50,7 @@ describe.each(['development', 'production'] as const)('in %s, a store', (mode) =
   ])('fails a batch in which only the second subscription %s', (_, fail) => {
     const pipe: Pipe = (input) =>
       rx.merge(keyed(input), payments(input).pipe(rx.skip(1), rx.tap(fail), rx.ignoreElements()));
-    const { store, pay } = paymentStore({ mode, projections: [totalsOf(pipe)] });
+    const { store, pay } = paymentStore({ projections: [totalsOf(pipe)] });
     pay('ada', 1);
     expect([errorOf(() => pay('ada', 2)), store.now().totals.get('ada')?.sum]).toMatchObject([hidden(2), 1]);
   });
@@ -58,7 +58,7 @@ describe.each(['development', 'production'] as const)('in %s, a store', (mode) =
   it('runs `tap` twice for every input', () => {
     let calls = 0;
     const { definition, subscriptions } = counted((input) => keyed(input).pipe(rx.tap(() => calls++)));
-    const store = createStore({ mode, tables: { users }, events, projections: [definition] });
+    const store = createStore({ tables: { users }, events, projections: [definition] });
     for (let i = 0; i < 1003; i++) store.transact((tx) => tx.emit('Paid', { user: 'ada', sum: 1 }));
     expect([calls, subscriptions.open]).toEqual([2006, 1]);
   });
@@ -167,9 +167,9 @@ describe('the second subscription starts again', () => {
   });
 });
 
-describe.each(['development', 'production'] as const)('outside transactions, in %s', (mode) => {
+describe('outside transactions', () => {
   function filled() {
-    const made = paymentStore({ mode });
+    const made = paymentStore();
     for (const sum of [1, 2, 4]) made.pay('ada', sum);
     return made;
   }
@@ -238,7 +238,7 @@ it('store.project fails for state that a snapshot would lose', async () => {
 
 describe('check()', () => {
   it('finds state that shows only after an erasure', async () => {
-    const { store, pay } = paymentStore({ mode: 'production', projections: [totalsOf(onlyAt(2))] });
+    const { store, pay } = paymentStore({ projections: [totalsOf(onlyAt(2))] });
     pay('ada', 1);
     store.transact((tx) => tx.users.put({ id: 'u1', city: 'York' }));
     await eraseAsAdvised(store, { table: 'users', key: 'u1' });

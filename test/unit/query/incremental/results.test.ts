@@ -102,7 +102,7 @@ describe('a live query that is data', () => {
     expect(results.map((one) => one[1])).toEqual([all(store.now()), perRank(store.now())]);
   });
 
-  it('gives each subscriber a list of its own, and protects the rows in development', () => {
+  it('gives each subscriber a list of its own, and protects the rows', () => {
     const calendar = { days: table(t.strict({ id: t.number, at: date }), { primaryKey: 'id' }) };
     const store = createStore({ tables: calendar });
     const put = (id: number) => store.transact((tx) => tx.days.put({ id, at: new Date(id) }));

@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { expect, it, vi } from 'vitest';
 import * as z from 'zod';
 
-import { isImmutable } from '../../../../src/codecs/values/plain-data.js';
 import { event as defineEvent, planRelease, projection, readAt } from '../../../../src/entries/index.js';
 import type { AnyBatch, AnyEvent } from '../../../../src/log/batch.js';
 import { LogArchive } from '../../../../src/store/archive/log-archive.js';
@@ -68,10 +67,10 @@ function argumentsIn(batches: readonly AnyBatch[]) {
   );
 }
 
-it.each(['development', 'production'])('replays of runs give folds what whole batches have, in %s', async (mode) => {
+it('replays of runs give folds what whole batches have', async () => {
   const folder = releaseFolder(true);
   await folder.run(release, writeRandomly);
-  await using store = await openRelease({ ...release, mode }, folder.log);
+  await using store = await openRelease(release, folder.log);
   const expected = argumentsIn((await readStream(store)).batches);
   expect(expected.length).toBeGreaterThan(BATCHES / 2);
   const { calls, definition } = recorder();
@@ -79,10 +78,7 @@ it.each(['development', 'production'])('replays of runs give folds what whole ba
   const expectReplay = (): void => {
     expect(calls).toStrictEqual(expected);
     for (const { event } of calls.splice(0)) {
-      expect([Object.isFrozen(event), isImmutable(event.data)]).toEqual([
-        mode === 'development',
-        mode === 'development',
-      ]);
+      expect(Object.isFrozen(event)).toBe(false);
       if (event.type === 'Deep') expect(() => (event.data['at'] as Date).setTime(0)).toThrow('read-only');
     }
     // Only the first batch is read alone.

@@ -45,7 +45,7 @@ it.each(WINDOWS)('a filtered stream returns no erased value that it has read ahe
 });
 
 it('a stream of events skips the rows of batches that are encoded in memory', async () => {
-  const store = createStore({ ...release, mode: 'production' }) as unknown as Store;
+  const store = createStore(release) as unknown as Store;
   await emit('Paid', {})(store);
   await fill(5200)(store);
   using readChange = vi.spyOn(BatchDecoder.prototype, 'readChange');

@@ -7,7 +7,7 @@ const options = { batches: 1 };
 
 /** A store with ten batches, and a projection that calls `afterFold` outside each of its folds. */
 function setUp(afterFold: () => unknown = () => undefined) {
-  const made = paymentStore({ mode: 'production' });
+  const made = paymentStore();
   for (let sum = 1; sum <= 10; sum++) made.pay('ada', sum);
   const last = projection({
     name: 'last',

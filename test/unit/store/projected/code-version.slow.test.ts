@@ -12,7 +12,7 @@ import { events, keyed, tables, totalsOf, unseeded, users } from '../../../suppo
 async function program(padding = SHORT_LOG_MAX) {
   const dir = testFolder();
   const open = async (codeVersion: string | undefined) => {
-    const options = { tables: { users }, events, mode: 'production', onError() {} } as const;
+    const options = { tables: { users }, events, onError() {} } as const;
     const store = await openStore({ ...options, log: fileLog({ dir }), codeVersion });
     onTestFinished(() => store.close());
     return store;

@@ -135,7 +135,7 @@ describe('a parked batch', () => {
   });
 
   it('is not retried if its fold is impure', async () => {
-    const store = make({ mode: 'development' });
+    const store = make();
     let calls = 0;
     const follower = await store.project(
       totalsBy((id) => {
@@ -292,7 +292,7 @@ describe('a projection beside a store', () => {
       if (id === 'o2') pay(late.store!);
       return 1;
     });
-    const store = make({ mode: 'production' });
+    const store = make();
     late.store = store;
     const follower = await store.project(writing, noRetry);
     fill(store, 1, 3);
@@ -317,7 +317,6 @@ describe('a projection beside a store', () => {
     const store = createStore({
       tables: base,
       events,
-      mode: 'production' as const,
       projections: [version(1, () => {})],
     });
     for (let n = 1; n <= 3; n++) store.transact((tx) => void tx.orders.put({ id: `o${n}`, customer: 'c', cents: n }));

@@ -94,7 +94,7 @@ describe('a projection built from rows', () => {
   });
 
   it('does not retry impure folds', async () => {
-    const store = make({ mode: 'development' });
+    const store = make();
     fill(store, 1, 3);
     const follower = await store.project(
       copies((id) => void (id === 'o2' && Math.random())),

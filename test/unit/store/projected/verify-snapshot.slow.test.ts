@@ -26,16 +26,16 @@ async function saveAndClose(projected: Pick<ProjectedStore<Tables>, 'snapshot' |
   return { snapshot };
 }
 
-describe.each(['development', 'production'] as const)('in %s, a background pipeline with a plain scan', (mode) => {
+describe('a background pipeline with a plain scan', () => {
   it('is refused by project', async () => {
-    const { store, pay, errors } = paymentStore({ mode });
+    const { store, pay, errors } = paymentStore();
     for (const sum of [5, 7]) pay('ada', sum);
     await expect(store.project(totals)).rejects.toMatchObject({ ...HIDDEN, offset: 2 });
     expect([errors, store.stats().subscribers]).toEqual([[], []]);
   });
 
   it('is refused if it waits for the end of its input', async () => {
-    const { store, pay } = paymentStore({ mode });
+    const { store, pay } = paymentStore();
     pay('ada', 5);
     const reducing = totalsOf((input) =>
       payments(input).pipe(
@@ -50,7 +50,7 @@ describe.each(['development', 'production'] as const)('in %s, a background pipel
   });
 
   it('stops at the batch that shows its state', async () => {
-    const { store, pay, errors } = paymentStore({ mode });
+    const { store, pay, errors } = paymentStore();
     pay('ada', 5);
     using report = await store.project(totals);
     await expect(report.waitFor(pay('ada', 7))).rejects.toMatchObject(STOPPED);
@@ -59,7 +59,7 @@ describe.each(['development', 'production'] as const)('in %s, a background pipel
   });
 
   it('is refused if a batch after its snapshot needs the state from before', async () => {
-    const { store, pay, errors } = paymentStore({ mode });
+    const { store, pay, errors } = paymentStore();
     pay('ada', 5);
     const saved = await saveAndClose(await store.project(totals));
     pay('ada', 7);
@@ -68,14 +68,14 @@ describe.each(['development', 'production'] as const)('in %s, a background pipel
   });
 
   it('stops if a batch after its resume needs the state from before', async () => {
-    const { store, pay } = paymentStore({ mode });
+    const { store, pay } = paymentStore();
     pay('ada', 5);
     using report = await store.project(totals, await saveAndClose(await store.project(totals)));
     await expect(report.waitFor(pay('ada', 7))).rejects.toMatchObject(STOPPED);
   });
 
   it('stops at the first batch after its resume, although it has a migrate step', async () => {
-    const { store, pay } = paymentStore({ mode });
+    const { store, pay } = paymentStore();
     pay('ada', 5);
     const saved = await saveAndClose(await store.project(totals));
     using report = await store.project(totals, { ...saved, migrate: { totals: [] } });
@@ -83,7 +83,7 @@ describe.each(['development', 'production'] as const)('in %s, a background pipel
   });
 
   it('stops at the second batch after an erasure has made it subscribe again', async () => {
-    const { store, pay } = paymentStore({ mode });
+    const { store, pay } = paymentStore();
     store.transact((tx) => tx.users.put({ id: 'u1', city: 'York' }));
     pay('ada', 5);
     using report = await store.project(totals);
@@ -93,7 +93,7 @@ describe.each(['development', 'production'] as const)('in %s, a background pipel
   });
 
   it('from rows is built again, so that its state is right', async () => {
-    const { store } = paymentStore({ mode });
+    const { store } = paymentStore();
     const count = pipeline({
       name: 'totals',
       from: 'rows',
@@ -160,7 +160,7 @@ describe('a snapshot of a changed fold', () => {
     });
 
   async function saved(definition: ReturnType<typeof folds>, otherBatches = 0) {
-    const made = paymentStore({ mode: 'production' });
+    const made = paymentStore();
     made.store.transact((tx) => tx.users.put({ id: 'ada', city: 'York' }));
     made.pay('ada', 5);
     for (let i = 0; i < otherBatches; i++) made.store.transact(() => {}, { evenEmpty: true });
@@ -294,7 +294,7 @@ describe('a snapshot of an unchanged program', () => {
   });
 });
 
-describe.each(['development', 'production'] as const)('in %s, a resume without the first batches', (mode) => {
+describe('a resume without the first batches', () => {
   const count = totalsOf(({ changes, saved }) =>
     changes.pipe(
       scan((n) => n + 1, 0),
@@ -303,7 +303,7 @@ describe.each(['development', 'production'] as const)('in %s, a resume without t
   );
 
   async function truncated(definition: typeof totals) {
-    const made = paymentStore({ mode });
+    const made = paymentStore();
     const write = (id: string): number =>
       made.store.transact((tx) => {
         tx.users.put({ id, city: 'York' });

@@ -16,7 +16,7 @@ const ada = { id: 'ada', mail: 'ada@example.org' };
 const target = { table: 'users', key: 'ada' } as const;
 
 function storeWithAda() {
-  const store = createStore({ mode: 'production', tables });
+  const store = createStore({ tables });
   store.transact((tx) => tx.users.insert(ada));
   return store;
 }

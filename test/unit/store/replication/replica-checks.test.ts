@@ -55,9 +55,9 @@ async function replicate({ source = {}, own = {}, fromSnapshot = false }) {
   return { store, replica, warnings };
 }
 
-describe.each(['development', 'production'])('a replica in %s', (mode) => {
+describe('a replica', () => {
   it.each([false, true])('does not warn of a true copy; from a snapshot: %s', async (fromSnapshot) => {
-    const { store, replica, warnings } = await replicate({ own: { mode }, fromSnapshot });
+    const { store, replica, warnings } = await replicate({ fromSnapshot });
     expect([replica.store.stateHash(), await warnings()]).toEqual([store.stateHash(), []]);
   });
 
@@ -65,13 +65,13 @@ describe.each(['development', 'production'])('a replica in %s', (mode) => {
     ['lacks a projection', [counts]],
     ['has another version of a projection', [counts, totalsOf(2)]],
   ])('warns once if the writer %s', async (_, projections) => {
-    const { warnings } = await replicate({ source: { projections }, own: { mode } });
+    const { warnings } = await replicate({ source: { projections } });
     const warning = { reason: 'VersionDiffers', projection: 'totals', offset: 1, isWarning: true };
     expect(await warnings()).toMatchObject([warning]);
   });
 
   it('warns when the writer changes to another version', async () => {
-    const { store, replica, warnings } = await replicate({ own: { mode } });
+    const { store, replica, warnings } = await replicate({});
     await store.rebuild(totalsOf(2));
     expect(replica.store.head).toBe(3);
     expect(await warnings()).toMatchObject([{ reason: 'VersionDiffers', projection: 'totals', offset: 3 }]);
@@ -97,14 +97,13 @@ describe('a replica that follows from the first batch, after the writer has chan
   });
 });
 
-describe.each(['development', 'production'] as const)('a replica in %s that gets a filtered batch', (mode) => {
+describe('a replica that gets a filtered batch', () => {
   /** Applies the first item of a stream, which reads it from the files of a folder. */
   async function applyFirst(options: object) {
     const dir = testFolder();
     const open = () =>
       openStore({
         ...definitions,
-        mode,
         environment: 'test',
         keep: { batches: 1 },
         retain: 'all',
@@ -120,7 +119,7 @@ describe.each(['development', 'production'] as const)('a replica in %s that gets
     }
     await using store = await open();
     const item: unknown = JSON.parse(JSON.stringify(await firstValueFrom(store.changes({ from: 1, ...options }))));
-    using replica = openReplica({ ...definitions, mode });
+    using replica = openReplica(definitions);
     try {
       replica.apply(item as never);
     } catch (error) {
@@ -152,8 +151,8 @@ describe.each(['development', 'production'] as const)('a replica in %s that gets
   });
 
   it('refuses it from a store in memory', () => {
-    using store = createStore({ ...definitions, mode });
-    using replica = openReplica({ ...definitions, mode });
+    using store = createStore(definitions);
+    using replica = openReplica(definitions);
     store.transact((tx) => tx.emit('Paid', { user: 'ada', sum: 1 }));
     const batches: unknown[] = [];
     store.changes({ from: 1, events: ['Paid'] }).subscribe((batch) => batches.push(batch));

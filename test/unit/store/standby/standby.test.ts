@@ -160,7 +160,7 @@ describe('a standby', () => {
 
   it('keeps no history while it follows', async () => {
     const log = folder();
-    const options = { ...release, idWindow: 10, mode: 'production' } as const;
+    const options = { ...release, idWindow: 10 } as const;
     const old = await filledTasks(options, log);
     const plan = fileLog(log);
     const control = { checkWanted: () => undefined, hasLock: () => false };

@@ -7,9 +7,9 @@ import { createStore, table } from '../../../../src/entries/index.js';
 const Cart = z.object({ id: z.int(), views: z.int(), items: z.array(z.record(z.string(), z.int())) });
 const many = (item: Record<string, number>) => Array.from({ length: 10 }, () => item);
 
-describe.each(['development', 'production'] as const)('a new version of a row in %s', (mode) => {
+describe('a new version of a row', () => {
   function cart() {
-    const store = createStore({ tables: { carts: table(Cart, { primaryKey: 'id' }) }, mode });
+    const store = createStore({ tables: { carts: table(Cart, { primaryKey: 'id' }) } });
     store.transact((tx) => tx.carts.insert({ id: 1, views: 0, items: many({ a: 1, b: 2 }) }));
     return { store, items: () => store.read((db) => db.carts.get(1)!.items) };
   }

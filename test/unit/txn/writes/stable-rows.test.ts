@@ -14,13 +14,13 @@ const item = { id: 1, price: 12.5 };
 const refusal = (reason: string, path: string): Error => expect.objectContaining({ code: 'RowInvalid', reason, path });
 const UNSTABLE = refusal('SchemaUnstable', 'price');
 
-describe.each(['development', 'production'] as const)('a schema that changes its own output, in %s', (mode) => {
+describe('a schema that changes its own output', () => {
   it.each([
     ['Zod', Item],
     ['Valibot', v.object({ id: v.number(), price: v.pipe(v.number(), v.transform(toCents)) })],
     ['ArkType', type({ id: 'number', price: type('number').pipe(toCents) })],
   ])('is refused by each statement with %s', async (_library, schema) => {
-    const store = createStore({ mode, tables: { items: table(schema as typeof Item, { primaryKey: 'id' }) } });
+    const store = createStore({ tables: { items: table(schema as typeof Item, { primaryKey: 'id' }) } });
     expect(() => store.transact((tx) => tx.items.insert(item))).toThrow(UNSTABLE);
     store.transact((tx) => tx.items.insert({ id: 1, price: 0 }));
     expect(() => store.transact((tx) => tx.items.put(item))).toThrow(UNSTABLE);
@@ -31,7 +31,7 @@ describe.each(['development', 'production'] as const)('a schema that changes its
   });
 
   it('is refused by the core, and by a fork', async () => {
-    const options = { mode, tables: { items } };
+    const options = { tables: { items } };
     expect(() => core.createStore(options).transact((tx) => tx.items.put(item))).toThrow(UNSTABLE);
     using fork = await createStore(options).fork();
     expect(() => fork.transact((tx) => tx.items.put(item))).toThrow(UNSTABLE);
@@ -39,7 +39,7 @@ describe.each(['development', 'production'] as const)('a schema that changes its
 });
 
 it('does not check an entry of 0.12 without the rule in production', () => {
-  const store = createStore({ ...olderRules({ requireStableRows: false }), mode: 'production', tables: { items } });
+  const store = createStore({ ...olderRules({ requireStableRows: false, mode: 'production' }), tables: { items } });
   expect(store.transact((tx) => tx.items.put(item)).result.price).toBe(1250);
 });
 
@@ -51,7 +51,7 @@ it('does not check the writes of a fold', () => {
     tables: { items },
     on: { Listed: (tx) => void tx.items.put(item) },
   });
-  const store = createStore({ mode: 'production', events, projections: [listed] });
+  const store = createStore({ events, projections: [listed] });
   store.transact((tx) => tx.emit('Listed', {}));
   expect(store.now().items.get(1)?.price).toBe(1250);
 });
@@ -75,7 +75,7 @@ it('lets a schema compute one field from another', () => {
   expect(store.transact((tx) => tx.pages.update(1, { title: 'B' })).result.slug).toBe('b');
 });
 
-describe.each(['development', 'production'] as const)('a row from before a transform, in %s', (mode) => {
+describe('a row from before a transform', () => {
   /** Stores a post, and then lets its schema trim texts, sort numbers and supply a default. */
   function storeWith(fields: object) {
     let isNewer = false;
@@ -95,7 +95,7 @@ describe.each(['development', 'production'] as const)('a row from before a trans
       primaryKey: 'id',
       references: { parent: { fields: ['parent'], to: 'self', onDelete: 'setNull' } },
     });
-    const store = createStore({ mode, tables: { posts } });
+    const store = createStore({ tables: { posts } });
     const post = { id: 0, parent: null, title: 'a', tags: [], ranks: [], views: 0 };
     store.transact((tx) => [tx.posts.insert(post), tx.posts.insert({ ...post, id: 1, parent: 0, ...fields })]);
     store.transact((tx) => tx.posts.update(1, { views: 1 }));
@@ -146,7 +146,7 @@ describe.each(['development', 'production'] as const)('a row from before a trans
 
 it('checks an update of a list in linear time', () => {
   const List = z.object({ id: z.int(), lines: z.array(z.object({ text: z.string().trim() })) });
-  const store = createStore({ mode: 'production', tables: { lists: table(List, { primaryKey: 'id' }) } });
+  const store = createStore({ tables: { lists: table(List, { primaryKey: 'id' }) } });
   const stored = Array.from({ length: 300 }, (_, i) => ({ text: `old ${i}` }));
   store.transact((tx) => tx.lists.insert({ id: 1, lines: stored }));
   const get = vi.fn<() => string>(() => ' new');
@@ -167,43 +167,40 @@ it('keeps an older value from a transform that modifies its argument', () => {
   );
 });
 
-describe.each([{ mode: 'development' }, { mode: 'production' }] as const)(
-  'a transform that modifies the items of an updated list, with %j',
-  (options) => {
-    const atHour = (hour: number) => ({ day: new Date(hour * 3_600_000) });
+describe('a transform that modifies the items of an updated list', () => {
+  const atHour = (hour: number) => ({ day: new Date(hour * 3_600_000) });
 
-    function storeWith(hour: number) {
-      let isNewer = false;
-      const day = z.date().overwrite((date) => (isNewer ? new Date(date.setUTCHours(0)) : date));
-      const trips = table(z.object({ id: z.int(), stops: z.array(z.object({ day })) }), { primaryKey: 'id' });
-      const store = createStore({ ...options, tables: { trips } });
-      store.transact((tx) => tx.trips.insert({ id: 1, stops: [atHour(hour)] }));
-      isNewer = true;
-      const stored = () => store.now().trips.getOrThrow(1).stops;
-      const update = (stops: { day: Date }[]) => store.transact((tx) => tx.trips.update(1, { stops }));
-      return { stored, update };
-    }
+  function storeWith(hour: number) {
+    let isNewer = false;
+    const day = z.date().overwrite((date) => (isNewer ? new Date(date.setUTCHours(0)) : date));
+    const trips = table(z.object({ id: z.int(), stops: z.array(z.object({ day })) }), { primaryKey: 'id' });
+    const store = createStore({ tables: { trips } });
+    store.transact((tx) => tx.trips.insert({ id: 1, stops: [atHour(hour)] }));
+    isNewer = true;
+    const stored = () => store.now().trips.getOrThrow(1).stops;
+    const update = (stops: { day: Date }[]) => store.transact((tx) => tx.trips.update(1, { stops }));
+    return { stored, update };
+  }
 
-    it('changes neither an older item nor a copy of it', () => {
-      const { stored, update } = storeWith(12);
-      expect(() => update([atHour(36), atHour(12)])).toThrow(refusal('MigrationNeeded', 'stops.1.day'));
-      expect(() => update([...stored(), atHour(36)])).toThrow(refusal('MigrationNeeded', 'stops.0.day'));
-      expect(stored()).toEqual([atHour(12)]);
-    });
+  it('changes neither an older item nor a copy of it', () => {
+    const { stored, update } = storeWith(12);
+    expect(() => update([atHour(36), atHour(12)])).toThrow(refusal('MigrationNeeded', 'stops.1.day'));
+    expect(() => update([...stored(), atHour(36)])).toThrow(refusal('MigrationNeeded', 'stops.0.day'));
+    expect(stored()).toEqual([atHour(12)]);
+  });
 
-    it('transforms a new item next to stored ones', () => {
-      const { stored, update } = storeWith(0);
-      update([...stored(), atHour(36)]);
-      expect(stored()).toEqual([atHour(0), atHour(24)]);
-    });
-  },
-);
+  it('transforms a new item next to stored ones', () => {
+    const { stored, update } = storeWith(0);
+    update([...stored(), atHour(36)]);
+    expect(stored()).toEqual([atHour(0), atHour(24)]);
+  });
+});
 
 it('passes instances of classes in an update to the schema, and refuses a cycle', () => {
   class LocalDate extends Date {}
   const text = z.preprocess((value) => (value instanceof Set || value instanceof LocalDate ? 'a' : value), z.string());
   const notes = table(z.object({ id: z.int(), texts: z.array(text) }), { primaryKey: 'id' });
-  const store = createStore({ mode: 'production', tables: { notes } });
+  const store = createStore({ tables: { notes } });
   store.transact((tx) => tx.notes.insert({ id: 1, texts: [] }));
   const texts: unknown[] = [new Set(), new LocalDate(0)];
   const update = () => store.transact((tx) => tx.notes.update(1, { texts })).result;

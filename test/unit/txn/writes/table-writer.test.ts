@@ -5,7 +5,7 @@ import { bytes, createStore, date, table } from '../../../../src/entries/index.j
 import { errorOf } from '../../../support/assertions/thrown-errors.js';
 import { olderRules } from '../../../support/stores/older-rules.js';
 
-describe.each(['development', 'production'] as const)('a row passed to a statement in %s mode', (mode) => {
+describe('a row passed to a statement', () => {
   const Item = t.strict({
     id: t.string,
     when: date,
@@ -28,7 +28,7 @@ describe.each(['development', 'production'] as const)('a row passed to a stateme
   it.each(['insert', 'put', 'update with a patch', 'update with a function'] as const)(
     'is copied, so that changing it later has no effect: %s',
     (statement) => {
-      const store = createStore({ tables: { items }, mode });
+      const store = createStore({ tables: { items } });
       const row = make();
       store.transact((tx) => {
         if (statement === 'insert' || statement === 'put') return tx.items[statement](row);
@@ -51,7 +51,7 @@ describe.each(['development', 'production'] as const)('a row passed to a stateme
   );
 
   it('is copied like keys, and like the bounds of a scan that has not been read yet', () => {
-    const store = createStore({ tables: { items, pairs }, mode });
+    const store = createStore({ tables: { items, pairs } });
     store.transact((tx) => [tx.items.insert(make()), tx.pairs.insert({ a: 'x', n: 1 })]);
     const [bound, key]: [[Date], [string, number]] = [[new Date(1)], ['x', 1]];
     const scan = store.now().items.scan('byWhen', { gte: bound });
@@ -87,34 +87,12 @@ describe('a row returned by the store', () => {
     return store;
   };
 
-  it('is deeply frozen in development mode, as are batches', () => {
+  it('is deeply frozen, also in a batch', () => {
     const store = filled();
-    const received: unknown[] = [];
-    store.changes().subscribe((batch) => received.push(batch));
-    const { result } = store.transact((tx) => (tx.nextId('n'), tx.items.put({ ...make('a', 0), list: ['q'] })), {
-      meta: { deep: { x: 1 } },
-    });
-    const batch = store.batch(2);
-    const [change] = batch.changes;
+    const { result } = store.transact((tx) => tx.items.put({ ...make('a', 0), list: ['q'] }));
+    const [change] = store.batch(2).changes;
     const row = store.now().items.getOrThrow(['a', new Date(0)]);
-    const objects = [
-      result,
-      row,
-      row.list,
-      row.map,
-      row.map['one'],
-      batch,
-      batch.changes,
-      change,
-      change?.key,
-      change?.before,
-      change?.after,
-      batch.meta,
-      batch.meta['deep'],
-      batch.events,
-      batch.sequences,
-      received[0],
-    ];
+    const objects = [result, row, row.list, row.map, row.map['one'], change?.before, change?.after];
     expect(objects.map((object) => Object.isFrozen(object))).toEqual(objects.map(() => true));
     expect(store.history('items', ['a', new Date(0)]).every(({ after }) => Object.isFrozen(after))).toBe(true);
   });
@@ -142,7 +120,7 @@ describe('a row returned by the store', () => {
   );
 });
 
-describe.each(['development', 'production'] as const)('cyclic data in %s mode', (mode) => {
+describe('cyclic data', () => {
   interface Tree {
     readonly children: readonly Tree[];
   }
@@ -154,7 +132,7 @@ describe.each(['development', 'production'] as const)('cyclic data in %s mode', 
   it('are refused like other invalid data, also in a union, whose codec overflows the stack', () => {
     const trees = table(t.strict({ id: t.string, tree: t.union([Tree, t.null]) }), { primaryKey: 'id' });
     const Planted = t.strict({ tree: t.union([Tree, t.null]) });
-    const store = createStore({ tables: { trees }, events: { Planted }, mode });
+    const store = createStore({ tables: { trees }, events: { Planted } });
     const { result } = store.transact((tx) => {
       tx.trees.insert({ id: 'b', tree: null });
       return [

@@ -10,7 +10,7 @@ const ada = { id: 'ada', mail: 'ada@example.org' };
 const target = { table: 'users', key: 'ada' } as const;
 
 function storeWithAda(options: object = {}) {
-  const store = createStore({ mode: 'production', tables, ...options });
+  const store = createStore({ tables, ...options });
   store.transact((tx) => tx.users.insert(ada));
   return store;
 }
@@ -22,7 +22,7 @@ describe('undefined in a patch', () => {
     ['memoir/core', createCoreStore],
     ['memoir', createStore as unknown as typeof createCoreStore],
   ])('is refused by a store of %s, which names a way to clear the field that works', (_, create) => {
-    const store = create({ tables, mode: 'production' });
+    const store = create({ tables });
     store.transact((tx) => tx.users.insert(ada));
     const patch = () => store.transact((tx) => tx.users.update('ada', { mail: undefined }));
     expect(patch).toThrow(expect.objectContaining({ code: 'RowInvalid', ...refusal }));

@@ -20,56 +20,53 @@ function modify<R extends { readonly items: readonly object[] }>(row: R): R {
   return row;
 }
 
-describe.each(['development', 'production'] as const)(
-  'the shallow copy for the entries of older versions, in %s',
-  (mode) => {
-    function filled() {
-      const store = createStore({ tables, mode, ...olderRules({ updateCopy: 'shallow' }) });
-      store.transact((tx) => [tx.carts.insert(cart), tx.dated.insert({ ...cart, at: new Date(0) })]);
-      return store;
-    }
+describe('the shallow copy for the entries of older versions', () => {
+  function filled() {
+    const store = createStore({ tables, ...olderRules({ updateCopy: 'shallow' }) });
+    store.transact((tx) => [tx.carts.insert(cart), tx.dated.insert({ ...cart, at: new Date(0) })]);
+    return store;
+  }
 
-    it('shares nested values with earlier reads, also in a fork', async () => {
-      const store = filled();
-      using fork = await store.fork();
-      expect(fork.transact((tx) => removeFirst(tx.carts)).result).toEqual(withoutFirst);
-      expect(store.transact((tx) => removeFirst(tx.carts)).result).toEqual(withoutFirst);
-    });
+  it('shares nested values with earlier reads, also in a fork', async () => {
+    const store = filled();
+    using fork = await store.fork();
+    expect(fork.transact((tx) => removeFirst(tx.carts)).result).toEqual(withoutFirst);
+    expect(store.transact((tx) => removeFirst(tx.carts)).result).toEqual(withoutFirst);
+  });
 
-    it('shares them in an async transaction', async () => {
-      const { result } = await filled().transactAsync((tx) => Promise.resolve(removeFirst(tx.carts)));
-      expect(result).toEqual(withoutFirst);
-    });
+  it('shares them in an async transaction', async () => {
+    const { result } = await filled().transactAsync((tx) => Promise.resolve(removeFirst(tx.carts)));
+    expect(result).toEqual(withoutFirst);
+  });
 
-    it('shares them in a fold', async () => {
-      const rest = projection({
-        name: 'rest',
-        sources: { carts },
-        tables: { rest: table(Cart, { primaryKey: 'id' }) },
-        on: {
-          changes: {
-            carts(tx, { after }) {
-              tx.rest.put(after!);
-              removeFirst(tx.rest);
-            },
+  it('shares them in a fold', async () => {
+    const rest = projection({
+      name: 'rest',
+      sources: { carts },
+      tables: { rest: table(Cart, { primaryKey: 'id' }) },
+      on: {
+        changes: {
+          carts(tx, { after }) {
+            tx.rest.put(after!);
+            removeFirst(tx.rest);
           },
         },
-      });
-      using projected = await filled().project(rest);
-      await projected.waitFor(1);
-      expect(projected.now().rest.get('c')).toEqual(withoutFirst);
+      },
     });
+    using projected = await filled().project(rest);
+    await projected.waitFor(1);
+    expect(projected.now().rest.get('c')).toEqual(withoutFirst);
+  });
 
-    it('throws if the callback modifies one, but lets it assign a field', () => {
-      const store = filled();
-      expect(() => store.transact((tx) => tx.carts.update('c', modify))).toThrow(TypeError);
-      const { changes } = store.transact((tx) => tx.carts.update('c', (row) => Object.assign(row, { items: [] })));
-      expect(changes).toMatchObject([{ before: cart, after: { items: [] } }]);
-    });
+  it('throws if the callback modifies one, but lets it assign a field', () => {
+    const store = filled();
+    expect(() => store.transact((tx) => tx.carts.update('c', modify))).toThrow(TypeError);
+    const { changes } = store.transact((tx) => tx.carts.update('c', (row) => Object.assign(row, { items: [] })));
+    expect(changes).toMatchObject([{ before: cart, after: { items: [] } }]);
+  });
 
-    it('copies a row with a Date', () => {
-      const { changes } = filled().transact((tx) => tx.dated.update('c', modify));
-      expect(changes).toMatchObject([{ before: cart, after: { items: [{ sku: 'z' }, { sku: 'b' }] } }]);
-    });
-  },
-);
+  it('copies a row with a Date', () => {
+    const { changes } = filled().transact((tx) => tx.dated.update('c', modify));
+    expect(changes).toMatchObject([{ before: cart, after: { items: [{ sku: 'z' }, { sku: 'b' }] } }]);
+  });
+});

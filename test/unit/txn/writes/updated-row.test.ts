@@ -13,14 +13,10 @@ const SCHEMAS = {
 const first = { id: 'web', admins: ['ada'], plan: { seats: [1] } };
 type Team = typeof first;
 
-describe.each([
-  ['development', 'io-ts'],
-  ['production', 'io-ts'],
-  ['production', 'Zod'],
-] as const)('the function of an update, in %s with %s', (mode, library) => {
+describe.each(['io-ts', 'Zod'] as const)('the function of an update, with %s', (library) => {
   function teams() {
     const schema = SCHEMAS[library] as (typeof SCHEMAS)['Zod'];
-    const store = createStore({ tables: { teams: table(schema, { primaryKey: 'id' }) }, mode });
+    const store = createStore({ tables: { teams: table(schema, { primaryKey: 'id' }) } });
     store.transact((tx) => tx.teams.insert(first));
     return store;
   }
@@ -58,7 +54,7 @@ describe('undefined in an update', () => {
   function articles(isPrivate: boolean, options: object) {
     const { onError, warnings } = collectWarnings();
     const tables = { articles: table(Article, { primaryKey: 'id' }) };
-    const store = createStore({ tables, onError, mode: 'production', ...options });
+    const store = createStore({ tables, onError, ...options });
     store.transact((tx) => tx.articles.insert({ id: 1, note: 'a', isPrivate }));
     const update = (change: object) => store.transact((tx) => tx.articles.update(1, change)).result;
     return { update, warnings };

@@ -45,7 +45,7 @@ async function synced(list: List, count: number) {
     network.holdsCommands && url.includes('commands') ? new Promise<never>(() => {}) : handler(new Request(url, init));
   const local = { runs: 0 };
   const commands = adding(() => local.runs++);
-  const client = connect({ url: 'http://a.test', tables, commands, user, fetch, mode: 'production', onError() {} });
+  const client = connect({ url: 'http://a.test', tables, commands, user, fetch, onError() {} });
   onTestFinished(() => client.close().then(() => handler.close()));
   const seen = watch(client.live(list));
   await expect.poll(() => seen.last().isLoading, often).toBe(false);

@@ -29,8 +29,8 @@ it('freezes the results that the server sends', async () => {
   await expect.poll(() => seen.last().value.map(Object.isFrozen)).toEqual([true, true]);
 });
 
-it('freezes rows and results in production mode, too', async () => {
-  const client = servedDesk().clientOf('ada', { mode: 'production' });
+it('freezes rows and results', async () => {
+  const client = servedDesk().clientOf('ada');
   const rows = watch(client.live(query('tickets')));
   const groups = watch(client.live(query('tickets', { groupBy: ['team'] })));
   await expect.poll(() => [rows.last().isLoading, groups.last().isLoading]).toEqual([false, false]);

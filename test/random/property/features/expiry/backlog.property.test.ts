@@ -43,7 +43,7 @@ type Steps = typeof step extends fc.Arbitrary<infer A> ? readonly A[] : never;
 
 async function outcomesOf(expiry: 'timer' | 'transactions', steps: Steps): Promise<unknown> {
   let now = 0;
-  const store = createStore({ tables, expiry, clock: () => now, mode: 'production' });
+  const store = createStore({ tables, expiry, clock: () => now });
   type Tx = Parameters<Parameters<typeof store.transact>[0]>[0];
   store.transact((tx) => {
     for (const name of names) {

@@ -36,11 +36,10 @@ function scene(seed: number) {
   const tables = randomTables(random, schema, 4) as Tables;
   const builder = queryOn(tables, relationsOf(schema)) as unknown as (from: string, options: Loose) => Query;
   const generator = new RandomQueries(random, schema);
-  const mode = seed % 2 === 0 ? 'production' : 'development';
   const keyOf = (name: string, row: Loose) => schema[name]!.primaryKey.map((field) => row[field]);
 
   function storeWith(rows: (name: string) => Iterable<Loose> = () => []): Store<Tables> {
-    const store = createStore({ tables, mode, lineage: 'same', clock: () => 1 });
+    const store = createStore({ tables, lineage: 'same', clock: () => 1 });
     store.transact((tx) => Object.keys(tables).map((name) => [...rows(name)].map((row) => tx[name]!.put(row))));
     return store;
   }

@@ -40,8 +40,7 @@ function scene(seed: number) {
     return copy;
   }
 
-  const mode = seed % 2 === 0 ? 'production' : 'development';
-  const store = createStore({ tables, mode, keep: { batches: pick(random, [1, 1, 100]) }, pinnedBytesMax: 1 });
+  const store = createStore({ tables, keep: { batches: pick(random, [1, 1, 100]) }, pinnedBytesMax: 1 });
   /** By offset: a store with only the visible rows. */
   const visible = new Map<number, Store<Tables>>();
   function write(count: number): void {

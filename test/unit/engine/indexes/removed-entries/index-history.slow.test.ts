@@ -9,7 +9,7 @@ const tables = { items: table(t.strict({ id: t.string, n: t.number }), { primary
 describe('entries removed from an index', () => {
   it('are moved to the history in idle time, and can still be read', async () => {
     const catchUp = vi.spyOn(IndexHistory.prototype, 'catchUp');
-    const store = createStore({ tables, mode: 'production' });
+    const store = createStore({ tables });
     for (let n = 0; n <= 20_000; n++) store.transact((tx) => tx.items.put({ id: `i${n % 100}`, n }));
     expect(catchUp).not.toHaveBeenCalled();
     const history = () => catchUp.mock.contexts.at(-1) as IndexHistory<unknown> | undefined;
@@ -23,7 +23,7 @@ describe('entries removed from an index', () => {
   });
 
   it('are moved to the history later if the transaction runs near the stack limit', () => {
-    const store = createStore({ tables, mode: 'production' });
+    const store = createStore({ tables });
     let n = 0;
     const put = (count: number) =>
       store.transact((tx) => {

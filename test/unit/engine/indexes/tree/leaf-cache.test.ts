@@ -18,7 +18,7 @@ function warm(items: Reader): void {
 }
 
 function cachedStore() {
-  const store = createStore({ tables, mode: 'production' });
+  const store = createStore({ tables });
   store.transact((tx) => rows.forEach((row) => tx.items.insert(row)));
   warm(store.now().items);
   return store;

@@ -12,7 +12,7 @@ const tables = { items: table(Item, { primaryKey: 'id', indexes: { byN: ['n'] } 
 describe('new entries of an index', () => {
   it('are sorted in idle time if many transactions have added them', async () => {
     const catchUp = vi.spyOn(OrderedTree.prototype, 'catchUp');
-    const store = createStore({ tables, mode: 'production' });
+    const store = createStore({ tables });
     const insert = (from: number, to: number) =>
       store.transact((tx) => {
         for (let n = from; n < to; n++) tx.items.insert({ id: `i${n}`, n: (n * 7919) % 20_000 });
@@ -40,7 +40,7 @@ describe('new entries of an index', () => {
           odd: { on: ['n'], where: ({ n }) => n % 2 === 1 },
         },
       });
-      const store = createStore({ tables: { items }, mode: 'production' });
+      const store = createStore({ tables: { items } });
       const expected = new Map<string, number>();
       store.transact((tx) => {
         for (let n = 0; n < 300; n++) tx.items.insert({ id: `old${n}`, n: (n * 7919) % 5000 });
@@ -75,7 +75,7 @@ describe('new entries of an index', () => {
   );
 
   it('stay unsorted after a transaction that runs near the stack limit', () => {
-    const store = createStore({ tables, mode: 'production' });
+    const store = createStore({ tables });
     const insert = (from: number, to: number) =>
       store.transact((tx) => {
         for (let n = from; n < to; n++) tx.items.insert({ id: `i${n}`, n: (n * 7919) % 20_000 });

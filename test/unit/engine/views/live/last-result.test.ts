@@ -15,9 +15,9 @@ interface Node {
   readonly children: Node[];
 }
 
-describe.each(['development', 'production'] as const)('the last result of a live query in %s', (mode) => {
+describe('the last result of a live query', () => {
   function open() {
-    const store = createStore({ tables: { items }, mode, onError });
+    const store = createStore({ tables: { items }, onError });
     const put = (id: string, n = 0) => store.transact((tx) => tx.items.put({ id, n, tags: [] }));
     put('a');
     put('b');

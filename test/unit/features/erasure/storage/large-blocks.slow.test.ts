@@ -26,7 +26,6 @@ it('lets other work run while it erases from the batches of one block', async ()
     tables: { users: table(Id, { primaryKey: 'id' }) },
     events: { Seen: event(Id, { personal: { table: 'users', key, fields: {} } }) },
     log: fileLog({ dir }),
-    mode: 'production',
   });
   onTestFinished(() => store.close());
   await store.transact((tx) => tx.users.put({ id: 'ada' }));

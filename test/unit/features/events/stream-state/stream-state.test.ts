@@ -77,7 +77,7 @@ describe('a stream that is state', () => {
   });
 
   it('does not change when a reader changes an event', () => {
-    const store = filled({ mode: 'production' });
+    const store = filled();
     for (const { data, meta } of store.stream('a').read())
       Object.assign(data, { cents: 0 }, Object.assign(meta, { a: 1 }));
     expect([...store.stream('a').read({ limit: 1 })]).toMatchObject([{ data: { cents: 1 } }]);

@@ -10,8 +10,8 @@ const events = { Paid: t.strict({ cents: t.number }) };
 const tables = { total: table(t.strict({ id: t.string, cents: t.number }), { primaryKey: 'id' }) };
 const common = { name: 'total', events, tables } as const;
 
-function storeWith(payments: readonly number[], mode: 'development' | 'production' = 'development') {
-  const store = createStore({ events, mode });
+function storeWith(payments: readonly number[]) {
+  const store = createStore({ events });
   for (const cents of payments) store.transact((tx) => tx.emit('Paid', { cents }));
   return store;
 }
@@ -53,11 +53,10 @@ it('gives the right sum or reports the state, in any order of reads', async () =
   const BATCHES = 200;
   const offset = fc.integer({ min: 1, max: BATCHES });
   const read = fc.oneof(offset, fc.tuple(offset, offset));
-  const mode = fc.constantFrom('development', 'production');
   const reasonOf = (error: MemoirError) => error.reason;
-  const check = fc.asyncProperty(offset, offset, fc.array(read, { minLength: 2 }), mode, async (a, b, reads, given) => {
+  const check = fc.asyncProperty(offset, offset, fc.array(read, { minLength: 2 }), async (a, b, reads) => {
     const payments = Array.from({ length: BATCHES }, (_, i) => (i + 1 === a || i + 1 === b ? 1 : 0));
-    using store = storeWith(payments, given);
+    using store = storeWith(payments);
     const projections = [withPlainScan()] as const;
     for (const one of reads) {
       const [from, to] = [Math.min(...[one].flat()), Math.max(...[one].flat())];

@@ -295,7 +295,7 @@ it.each([false, true])(
   },
 );
 
-it('refuses a filter that mistakes the change for the row, in development', async () => {
+it('refuses a filter that mistakes the change for the row', async () => {
   const one = subscribe(storeWith(), { ...COPY, where: (row: { text?: string }) => row.text !== undefined });
   expect(await one.ends()).toMatchObject({ message: expect.stringContaining('read `after.text`') as unknown });
 });

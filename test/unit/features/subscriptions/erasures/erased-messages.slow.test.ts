@@ -65,7 +65,7 @@ async function lagging({ store, join }: Awaited<ReturnType<typeof open>>, option
 
 describe.each([
   ['a folder', () => open()],
-  ['a folder without batches in memory', () => open(folder(), { keep: { batches: 1 }, mode: 'production' })],
+  ['a folder without batches in memory', () => open(folder(), { keep: { batches: 1 } })],
   ['a shared log', () => open(shared())],
 ])('an erasure on %s', (_, opening) => {
   it('reaches the waiting events, each retry and the last error', async () => {

@@ -69,7 +69,7 @@ async function loaded(store: Parameters<typeof subscribe>[0], options: object = 
 describe.each(LOGS)('an erasure in a subscription on %s', (_, createLog) => {
   it('sends only the changed rows, and continues after a restart without a load', async () => {
     const log = createLog();
-    const { store } = await open(log, { mode: 'production' });
+    const { store } = await open(log);
     const copy = await loaded(store);
     await copy.gets(`${(await eraseAsAdvised(store, ADA, FIELDS)).offset}: update u1`);
     expect(copy.messages.at(-1)!.changes).toEqual([
@@ -217,10 +217,10 @@ it('hides the old row, and needs no load, in a background projection', async () 
 
 describe.each(LOGS)('an erasure in a stream on %s', (_, createLog) => {
   it.each([
-    ['update', FIELDS, 'production'],
-    ['delete', {}, 'development'],
-  ])('leaves only the key in `before` of the %s', async (kind, options, mode) => {
-    const { store, warnings } = await open(createLog(), { mode });
+    ['update', FIELDS],
+    ['delete', {}],
+  ])('leaves only the key in `before` of the %s', async (kind, options) => {
+    const { store, warnings } = await open(createLog());
     const batches: AnyBatch[] = [];
     const add = (batch: AnyBatch) => void batches.push(batch);
     store.changes().subscribe(add);

@@ -35,7 +35,7 @@ async function servedCopies(limits: object = {}) {
       },
     },
   });
-  const options = { tables, projections: [copies], projectionPast: 'recomputed', mode: 'production' } as const;
+  const options = { tables, projections: [copies], projectionPast: 'recomputed' } as const;
   const store = await openStore({ ...options, log: log() });
   onTestFinished(() => store.close());
   const access = { notes: { read: { text: 'x' }, past: true }, copies: { read: { id: { lt: 100 } }, past: true } };

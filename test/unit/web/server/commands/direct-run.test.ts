@@ -59,8 +59,8 @@ describe('run', () => {
     expect((await post({ id: 'u', name: 'memoir.undo' })).body.value).toEqual({ command: 'put' });
   });
 
-  it.each(['development', 'production'] as const)('works first in the body of transactAsync: %s', async (mode) => {
-    const store = createStore({ tables: servedTables, mode, onError() {} });
+  it('works first in the body of transactAsync', async () => {
+    const store = createStore({ tables: servedTables, onError() {} });
     const { result } = await store.transactAsync(async () => {
       const handler = serve(store, { authenticate, commands, record: true, access: { accounts: { read: true } } });
       await expect(handler.run('full', null, { user })).rejects.toBeInstanceOf(Rejection);

@@ -7,11 +7,11 @@ import { collectWarnings } from '../../../../support/assertions/warnings.js';
 import { command, servedBank } from '../../../../support/servers/served-bank.js';
 
 /** Sends a command twice. */
-async function run(handler: () => unknown, options: { deterministic?: boolean } = {}, mode = 'development') {
+async function run(handler: () => unknown, options: { deterministic?: boolean } = {}) {
   const { onError, warnings } = collectWarnings();
   const { post } = servedBank(
     { commands: { draw: command(t.null, handler, { allow: true, ...options }) } },
-    { onError, mode },
+    { onError },
   );
   const { body } = await post({ commands: ['1', '2'].map((id) => ({ id, name: 'draw', input: null })) });
   expect(body.outcomes).toMatchObject([{ status: 'accepted' }, { status: 'accepted' }]);
@@ -29,9 +29,8 @@ describe('a served command', () => {
     expect(await run(handler)).toMatchObject([{ reason: 'ImpureCommand', path: 'commands.draw', message }]);
   });
 
-  it('is not reported if it has `deterministic: false`, or in production', async () => {
+  it('is not reported if it has `deterministic: false`', async () => {
     expect(await run(() => Math.random(), { deterministic: false })).toEqual([]);
-    expect(await run(() => Math.random(), {}, 'production')).toEqual([]);
   });
 
   it('is not blamed for the clock that a store reads when it opens a view', async () => {

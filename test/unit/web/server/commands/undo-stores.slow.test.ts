@@ -205,7 +205,7 @@ describe('undo after the log has changed', () => {
 
 describe('undo on a long log', () => {
   it('lets the process go on while it reads, and covers the newest 100,000 batches', async () => {
-    const { store, run } = servedBoard({}, { keep: 'all', mode: 'production' });
+    const { store, run } = servedBoard({}, { keep: 'all' });
     await run('ada', put('old', 'old'), put('new', 'new'));
     for (let i = 1; i < 100_000; i++) store.transact((tx) => tx.cards.put({ id: 'other', title: `${i}` }));
     let turns = 0;

@@ -62,7 +62,7 @@ describe('POST history', () => {
   });
 
   it('scans for the changes of a row that has many, and refuses an answer that takes too much memory', async () => {
-    const { store, handler } = servedDesk({ limits: { memoryPerUser: 3_000_000 } }, deskStore({ mode: 'production' }));
+    const { store, handler } = servedDesk({ limits: { memoryPerUser: 3_000_000 } }, deskStore());
     for (let i = 0; i < 100; i++) store.transact((tx) => tx.tickets.update(2, { title: `${i}`.padEnd(20_000) }));
     for (let i = 0; i < 17_000; i++) store.transact((tx) => tx.tickets.update(1, { cost: 100 + i }));
     const read = vi.spyOn(store, 'history');

@@ -26,7 +26,7 @@ const exceeds = (name: string, status: number) => ({ status, reason: 'LimitExcee
 
 /** `ada` and `boss` see more tickets, with the ids from 10. */
 function desk(count: number, limits: object = {}, options: object = {}, title = 'x') {
-  const store = deskStore({ mode: 'production', ...options });
+  const store = deskStore(options);
   const write = (text: string) =>
     store.transact((tx) =>
       range(count).map((i) => tx.tickets.put(ticket(10 + i, 'a', `${text}${(i * 7919) % count}`))),
@@ -219,7 +219,7 @@ describe('memory', () => {
   it('for rows that `select` copies grows with the number of fields', async () => {
     const names = range(200).map((i) => `f${i}`);
     const wide = table(t.strict(Object.fromEntries(names.map((name) => [name, t.number]))), { primaryKey: 'f0' });
-    const store = createStore({ tables: { wide }, mode: 'production' });
+    const store = createStore({ tables: { wide } });
     store.transact((tx) => range(500).map((i) => tx.wide.insert(Object.fromEntries(names.map((name) => [name, i])))));
     const { ask } = callerOf(
       serve(store, { authenticate, access: { wide: { read: true, past: true } }, limits: { memoryPerUser: 3 * MB } }),

@@ -18,7 +18,7 @@ const limitsOf = (memoryPerUser: number) => ({ limits: { memoryPerUser, msPerQue
 async function reopened() {
   const dir = testFolder();
   const options = { tables: { ...deskTables, ...sessionTables() }, keep: { batches: 1 }, retain: 'all' } as const;
-  const open = () => openStore({ ...options, log: fileLog({ dir }), mode: 'production' });
+  const open = () => openStore({ ...options, log: fileLog({ dir }) });
   const writer = await open();
   await writer.transact((tx) => {
     tx.projects.insert({ id: 'a', budget: 1 });
@@ -96,7 +96,7 @@ it('makes no write fail while it reads', async () => {
 });
 
 it('resumes a client with a delta in less memory than the whole state takes', async () => {
-  const { store, forget } = forgetful(2000, { mode: 'production' });
+  const { store, forget } = forgetful(2000);
   const ada = servedDesk(limitsOf(300_000), store).as('ada');
   const queries = [{ ...TICKETS, where: { id: { lt: 3 } } }];
   const before = await ada.sync(queries);
