@@ -52,7 +52,6 @@ export function createHistory(): History {
   return createStore({
     tables,
     keep: 'all',
-    mode: 'production',
     rowBytesMax: Infinity,
     batchBytesMax: Infinity,
   });

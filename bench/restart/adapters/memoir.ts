@@ -111,7 +111,7 @@ export const memoir: Peer = {
     await writeRows(order);
     await writeUpdates(order);
   },
-  async open(order) {
+  async open() {
     const begin = performance.now();
     const store = await openStore({ tables, ...optionsOf('copy') });
     const { tasks } = store.now();

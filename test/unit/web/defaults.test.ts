@@ -136,4 +136,8 @@ describe('a client', () => {
       expect(() => connect({ url: '/', tables, user, [path]: false })).toThrow(refusal);
     },
   );
+
+  it('has no option mode, and says to remove it', () => {
+    expect(() => connect({ url: '/', tables, user, mode: 'production' } as never)).toThrow('mode: remove it');
+  });
 });

@@ -21,7 +21,7 @@ function modify(value: unknown): number {
   return 1;
 }
 
-function filesWith(options: object) {
+function filesWith(options: object = {}) {
   const store = createStore({ tables, events, ...options });
   store.transact((tx) => tx.files.put(file()));
   return store;

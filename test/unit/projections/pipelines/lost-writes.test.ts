@@ -58,7 +58,7 @@ describe('writes that are created before any is emitted', () => {
   }
 
   it('all count', () => {
-    expect(totalsAfter()).toEqual([4, 10, 1]);
+    expect(totalsAfter({})).toEqual([4, 10, 1]);
   });
 
   it('all count in the background', async () => {
