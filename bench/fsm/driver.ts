@@ -12,7 +12,7 @@ const WARM = 5000;
 /** Keeps the warm-up machines reachable: V8 discards compiled code when the last object of a class is collected. */
 const warmedUp: unknown[] = [];
 
-const order = JSON.parse(process.argv[2]!) as Order & { readonly peer: string; readonly group?: number };
+const order = JSON.parse(process.argv[2]!) as Order & { readonly group?: number };
 const { group = 1 } = order;
 
 /** Applies entries in calls of `group` entries, and returns the nanoseconds for each entry. */
@@ -32,7 +32,7 @@ function apply(fsm: Machine, count: number, dataOf: (i: number) => Uint8Array): 
 }
 
 /** Creates and changes rows in a new machine. */
-function pass(peer: string, rows: number) {
+function pass(rows: number) {
   const fsm = machine();
   warmedUp.push(fsm);
   const checkNotified = watched(fsm.store);
@@ -45,7 +45,7 @@ function pass(peer: string, rows: number) {
   return { times: { create, move }, checksum };
 }
 
-await warmUp(() => Promise.resolve(pass(order.peer, Math.min(WARM, order.rows)).times));
-const measured = pass(order.peer, order.rows);
+await warmUp(() => Promise.resolve(pass(Math.min(WARM, order.rows)).times));
+const measured = pass(order.rows);
 console.log(JSON.stringify({ figures: { ...measured.times, checksum: measured.checksum } }));
 process.exit(0);

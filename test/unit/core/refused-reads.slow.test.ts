@@ -37,7 +37,7 @@ const READS = Object.entries<(store: Shop) => unknown>({
   scan: (store) => store.read((db) => [...db.stock.scan()]),
   query: (store) => store.read(queryOn(tables)('stock')),
   'asOf the head': (store) => store.asOf(store.head).stock.first(),
-  'asOf now': (store) => store.asOf(new Date(Date.now() + 1)).stock.count(),
+  'asOf now': (store) => store.asOf(new Date('2100-01-01')).stock.count(),
   history: (store) => store.history('stock', 'ink'),
   diff: (store) => store.diff(0, store.head, { tables: ['stock'] }),
   snapshotThenFollow: (store) => store.snapshotThenFollow((db) => db.stock.has('ink')),
@@ -198,10 +198,15 @@ describe('a read through the store in a fold', () => {
     await expect(readAt(source, 2, (db) => db.sales.size, { projections: [sales] })).rejects.toMatchObject(FAILED);
   });
 
-  it('allows a view that was opened before, and the entries of 0.12', () => {
+  it('allows a view that was opened before, another store, and the entries of 0.12', () => {
     const store: Shop = shop({ projections: [reading(() => before.stock.size)] });
     const before = store.now();
     expect(sell(store).changes).toMatchObject([{ after: { id: '1' } }]);
+    // Opening a view reads the clock, which a fold may do in production mode.
+    const other = shop();
+    const unguarded = olderRules({ version: 2, mode: 'production' });
+    const reader = shop({ projections: [reading(() => other.now().stock.size)], ...unguarded });
+    expect(sell(reader).changes).toMatchObject([{ after: { id: '1' } }]);
     const rules = olderRules({ mode: 'production' });
     const older: Shop = shop({ projections: [reading(() => older.now().stock.size)], ...rules });
     expect(sell(older).changes).toMatchObject([{ after: { id: '1' } }]);

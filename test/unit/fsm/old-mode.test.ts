@@ -35,7 +35,10 @@ const note = () => ({ id: 'a', tags: ['x'] });
 const withGetter = () => Object.defineProperty(note(), 'id', { get: () => 'a', enumerable: true });
 const command = commandOn(tables, events);
 const commands = {
-  write: command(z.null(), (tx) => void [tx.notes.put(note()), tx.emit('Tagged', note())]),
+  write: command(z.null(), (tx) => {
+    tx.notes.put({ id: 'a', tags: [String(tx.nextId('tags'))] });
+    tx.emit('Tagged', note());
+  }),
   putGetter: command(z.null(), (tx) => void tx.notes.put(withGetter())),
   patchGetter: command(z.null(), (tx) => void tx.notes.update('a', withGetter())),
   putSymbol: command(z.null(), (tx) => void tx.notes.put({ ...note(), [Symbol('hidden')]: 1 })),

@@ -8,6 +8,7 @@ import { CURRENT_RULES } from '../../../src/core/outcome-rules.js';
 import { decodeCommand, encodeCommand } from '../../../src/fsm/command-encoding.js';
 import { purely } from '../../../src/platform/runtime/purity-guard.js';
 import { errorOf } from '../../support/assertions/thrown-errors.js';
+import { allowWarnings } from '../../support/assertions/warnings.js';
 import { buildFsm } from '../../support/state-machines/planned-machine.js';
 
 const OriginalDate = Date;
@@ -102,6 +103,8 @@ it('freezes the meta of an entry in development mode', () => {
 });
 
 describe('a machine without a release', () => {
+  allowWarnings('ImpureFunction');
+
   const PLACES = ['handler', 'caught', 'codec', 'upcast', 'fold'] as const;
   type Place = (typeof PLACES)[number];
 

@@ -72,7 +72,7 @@ describe('a page', () => {
   it('gets medians, ratios and their origin between its markers', () => {
     const text = withSections(page, sectionsOf(run({ commits })));
     expect(text).toMatch(/^a\n<!-- commits:begin -->\n\n[^]*<!-- commits:end -->\nb\n/);
-    expect(text).toContain('| 64 in flight |  | 400 | 200 | 2 [0.9, 4] |');
+    expect(text).toContain('| 64 in flight | 400 | 200 | 2 [0.9, 4] |');
     expect(text).toContain('Medians of 3 rounds, measured on 2026-01-02, 2 × Z80, 1 GiB, Node 20.1.0.');
     expect(text).toContain('go 1.19.8, etcd 3.0.0. Steal time: at most 1.2 %');
     expect(text).not.toContain('stale');
@@ -91,17 +91,17 @@ describe('the figures of a state machine', () => {
       figures: { move },
     }));
     const sections = sectionsOf(run({ fsm }));
-    expect(sections['fsm']).toContain('change a row |  | 40 |');
-    expect(sections['fsm']).toContain('change a row, in groups of 64 |  | 20 |');
-    expect(sections['headline']).toContain('without Raft |  | 40 µs |');
+    expect(sections['fsm']).toContain('change a row | 40 |');
+    expect(sections['fsm']).toContain('change a row, in groups of 64 | 20 |');
+    expect(sections['headline']).toContain('without Raft | 40 µs |');
   });
 });
 
 describe('the headline table', () => {
   it('leaves the cells blank that were not measured', () => {
     const { headline } = sectionsOf(run({ commits }));
-    expect(headline).toContain('| synced commits, 64 in flight |  | 400/s | 200/s |  |  |');
-    expect(headline).toContain('| get a row in memory |  |  |  |  |  |');
+    expect(headline).toContain('| synced commits, 64 in flight | 400/s | 200/s |  |  |');
+    expect(headline).toContain('| get a row in memory |  |  |  |  |');
   });
 });
 

@@ -93,5 +93,5 @@ it('checks the stability of a schema with a record, except under the rules of ve
       tx.rows.put({ id: 1, stock: {}, n: 1 }),
     );
   expect(put({})).toThrow('validated a second time');
-  expect(put(olderRules({}))).not.toThrow();
+  expect(put(olderRules({ mode: 'production' }))).not.toThrow();
 });

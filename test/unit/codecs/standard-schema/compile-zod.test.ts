@@ -5,6 +5,7 @@ import * as mini from 'zod/mini';
 import { createStore, readSnapshot, table } from '../../../../src/entries/index.js';
 import { generate } from '../../../../src/platform/runtime/generated-code.js';
 import { errorOf } from '../../../support/assertions/thrown-errors.js';
+import { olderRules } from '../../../support/stores/older-rules.js';
 
 interface Row {
   readonly id: number;
@@ -17,8 +18,8 @@ const canGenerate = generate('true', {}) === true;
 
 const tableOf = (schema: z.core.$ZodType) => table(schema as z.ZodType<Row, Row>, { primaryKey: 'id' });
 
-function storeOf(schema: z.core.$ZodType) {
-  const store = createStore({ tables: { rows: tableOf(schema) } });
+function storeOf(schema: z.core.$ZodType, options = {}) {
+  const store = createStore({ tables: { rows: tableOf(schema) }, ...options });
   const validate = vi.spyOn(schema['~standard'], 'validate');
   return {
     put: (row: Row) => store.transact((tx) => tx.rows.put(row)).result,
@@ -98,8 +99,8 @@ describe('a compiled Zod schema', () => {
     expect(validate).toHaveBeenCalledTimes(canGenerate ? 0 : 1);
   });
 
-  it('stores the value that it has checked, whatever a getter returns later', () => {
-    const { put } = storeOf(withField(z.string().max(1)));
+  it('stores the value that it has checked, whatever a getter returns later in an old entry', () => {
+    const { put } = storeOf(withField(z.string().max(1)), olderRules({ version: 2, mode: 'production' }));
     let reads = 0;
     const row = Object.defineProperty({ id: 1 }, 'field', {
       enumerable: true,

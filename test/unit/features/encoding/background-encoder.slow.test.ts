@@ -58,9 +58,10 @@ describe('encoded batches', () => {
     const seen: unknown[] = [];
     store.changes({ from: 1 }).subscribe((batch) => seen.push(batch));
     expect(seen).toStrictEqual(batches);
-    expect(store.batch(1)).not.toBe(store.batch(1));
-    expect(store.batch(8000)).toBe(store.batch(8000));
-    expect(Object.isFrozen(store.batch(1))).toBe(true);
+    const rowAt = (offset: number) => store.batch(offset).changes[0]!.after;
+    expect(rowAt(1)).not.toBe(rowAt(1));
+    expect(rowAt(8000)).toBe(rowAt(8000));
+    expect(Object.isFrozen(rowAt(1))).toBe(true);
     expect(store.asOf(new Date(5 * 100)).offset).toBe(100);
     expect(store.history('items', 'i3').length).toBe(160);
     expect(store.diff(0, 50).length).toBe(50);

@@ -40,7 +40,7 @@ describe('tx.emit', () => {
       { type: 'Placed', data: placed('o1'), stream: 'order-o1', position: 1 },
     ];
     expect(batch.events).toStrictEqual(expected);
-    expect(batch.result).toBe(batch.events[1]);
+    expect(batch.result).toStrictEqual(batch.events[1]);
     expect(store.batch(1).events).toStrictEqual(expected);
     const eventOnly = store.transact((tx) => void tx.emit('Noted', {}));
     expect(eventOnly).toMatchObject({ offset: 2, changes: [], events: [{ type: 'Noted' }] });

@@ -17,7 +17,7 @@ function setUp(afterFold: () => unknown = () => undefined) {
       Paid(tx, { data }) {
         if (data.sum < 0) throw new Error('negative');
         tx.totals.put(data);
-        queueMicrotask(afterFold);
+        void Promise.resolve().then(afterFold);
       },
     },
   });

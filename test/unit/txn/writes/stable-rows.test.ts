@@ -43,7 +43,7 @@ it('does not check an entry of 0.12 without the rule in production', () => {
   expect(store.transact((tx) => tx.items.put(item)).result.price).toBe(1250);
 });
 
-it('does not check the writes of a fold', () => {
+it('checks the writes of a fold, except in an old entry in production mode', () => {
   const events = { Listed: z.object({}) };
   const listed = projection({
     name: 'listed',
@@ -51,7 +51,9 @@ it('does not check the writes of a fold', () => {
     tables: { items },
     on: { Listed: (tx) => void tx.items.put(item) },
   });
-  const store = createStore({ events, projections: [listed] });
+  const options = { events, projections: [listed] } as const;
+  expect(() => createStore(options).transact((tx) => tx.emit('Listed', {}))).toThrow('its own output');
+  const store = createStore({ ...options, ...olderRules({ version: 2, mode: 'production' }) });
   store.transact((tx) => tx.emit('Listed', {}));
   expect(store.now().items.get(1)?.price).toBe(1250);
 });
@@ -146,7 +148,9 @@ describe('a row from before a transform', () => {
 
 it('checks an update of a list in linear time', () => {
   const List = z.object({ id: z.int(), lines: z.array(z.object({ text: z.string().trim() })) });
-  const store = createStore({ tables: { lists: table(List, { primaryKey: 'id' }) } });
+  // The test counts reads with a getter, which only an old entry in production mode accepts.
+  const rules = olderRules({ version: 2, mode: 'production' });
+  const store = createStore({ tables: { lists: table(List, { primaryKey: 'id' }) }, ...rules });
   const stored = Array.from({ length: 300 }, (_, i) => ({ text: `old ${i}` }));
   store.transact((tx) => tx.lists.insert({ id: 1, lines: stored }));
   const get = vi.fn<() => string>(() => ' new');

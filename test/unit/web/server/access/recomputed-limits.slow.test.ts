@@ -67,7 +67,7 @@ it('stops a fold when its request ends', async () => {
   const { folds, handler, ask } = await servedCopies();
   const controller = new AbortController();
   folds.onFirst = () => {
-    queueMicrotask(() => controller.abort());
+    void Promise.resolve().then(() => controller.abort());
     // Use up the time slice.
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);
   };
