@@ -136,7 +136,7 @@ describe('transact with an id', () => {
 });
 
 describe('transact with meta', () => {
-  it('stores a frozen deep copy in the batch', () => {
+  it('stores a deep copy in the batch', () => {
     const { store } = open();
     const meta = { actor: 'ada', deep: { list: [1, { when: new Date(5) }] }, none: undefined, ['__proto__']: { x: 1 } };
     store.transact((tx) => tx.items.put({ id: 'a', n: 1 }), { meta });
@@ -145,7 +145,8 @@ describe('transact with meta', () => {
     expect(kept['deep']).toEqual({ list: [1, { when: new Date(5) }] });
     expect(Object.keys(kept).toSorted()).toEqual(['__proto__', 'actor', 'deep']);
     expect('x' in kept).toBe(false);
-    expect(() => Object.assign(kept, { actor: 'eve' })).toThrow(TypeError);
+    Object.assign(kept, { actor: 'eve' });
+    expect(store.batch(1).meta['actor']).toBe('ada');
   });
 
   const cyclic: Record<string, unknown> = {};

@@ -191,11 +191,11 @@ describe('a change stream with an events filter', () => {
     expect(received(filled(), options)).toEqual(wanted);
   });
 
-  it('receives the same object if everything is selected', () => {
+  it('receives the whole batch if everything is selected', () => {
     const store = filled();
     const seen: unknown[] = [];
     store.changes({ from: 2, events: ['Counted', 'Named'], tables: ['items'] }).subscribe((one) => seen.push(one));
-    expect(seen[0]).toBe(store.batch(2));
+    expect(seen[0]).toStrictEqual(store.batch(2));
   });
 
   it.each([
@@ -224,7 +224,6 @@ describe.each([json, avro])('a log with events and the codec $name', (codec) => 
     expect((await store.batch(1)).events).toStrictEqual([
       { type: 'Counted', data: { n: 1 }, stream: 's', position: 1 },
     ]);
-    expect(Object.isFrozen((await store.batch(1)).events[0]!.data)).toBe(true);
     expect(data(await Array.fromAsync(store.stream('s').read()))).toEqual([{ n: 1 }, { name: 'x' }]);
     expect(await store.transact(() => undefined, { id: 'two' })).toMatchObject({ repeated: true, offset: 2 });
     await store.close();
