@@ -1,4 +1,4 @@
-/** Reads `Temporal.Now` in each kind of function, and prints outcomes and warnings. Its argument is the mode. */
+/** Reads `Temporal.Now` in each kind of function, and prints outcomes and warnings. */
 import { z } from 'zod';
 
 import { commandOn } from '../../../src/entries/commands.js';
@@ -15,7 +15,6 @@ const isLate = (): boolean => Now.instant().epochMilliseconds > 0;
 
 const warnings: string[] = [];
 const shared = {
-  mode: process.argv[2] as 'development' | 'production',
   onError: (error: unknown) => void warnings.push(`${(error as MemoirError).reason}: ${(error as Error).message}`),
 };
 const Row = z.object({ id: z.string(), isLate: z.boolean() });
