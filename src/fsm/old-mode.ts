@@ -9,6 +9,7 @@ export function modeOfOldEntries(given: unknown = 'development'): NonNullable<Ou
   throw new MemoirError('DefinitionInvalid', message, { path: 'mode' });
 }
 
-export function withoutMode<O extends { readonly mode?: unknown }>({ mode: _, ...others }: O): Omit<O, 'mode'> {
+export function withoutMode<O extends { readonly mode?: unknown }>(options: O): Omit<O, 'mode'> {
+  const { mode: _, ...others } = options;
   return others;
 }

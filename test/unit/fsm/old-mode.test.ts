@@ -43,7 +43,7 @@ const commands = {
   patchGetter: command(z.null(), (tx) => void tx.notes.update('a', withGetter())),
   putSymbol: command(z.null(), (tx) => void tx.notes.put({ ...note(), [Symbol('hidden')]: 1 })),
   emitGetter: command(z.null(), (tx) => void tx.emit('Tagged', withGetter())),
-  modifyEmitted: command(z.null(), (tx) => void (tx.emit('Tagged', note()).data.tags as string[]).push('y')),
+  modifyEmitted: command(z.null(), (tx) => void tx.emit('Tagged', note()).data.tags.push('y')),
 };
 
 function machine(mode: Mode) {
