@@ -1,6 +1,5 @@
 import type { Order } from '../harness/launch.js';
 import { collect } from '../harness/measure.js';
-import { modeOf } from '../harness/mode.js';
 import { warmUp } from '../harness/warm-up.js';
 import { rowOf } from '../tasks/rows.js';
 import { readIndexes, watched } from '../tasks/store.js';
@@ -13,7 +12,7 @@ const WARM = 5000;
 /** Keeps the warm-up machines reachable: V8 discards compiled code when the last object of a class is collected. */
 const warmedUp: unknown[] = [];
 
-const order = JSON.parse(process.argv[2]!) as Order & { readonly peer: string; readonly group?: number };
+const order = JSON.parse(process.argv[2]!) as Order & { readonly group?: number };
 const { group = 1 } = order;
 
 /** Applies entries in calls of `group` entries, and returns the nanoseconds for each entry. */
@@ -33,8 +32,8 @@ function apply(fsm: Machine, count: number, dataOf: (i: number) => Uint8Array): 
 }
 
 /** Creates and changes rows in a new machine. */
-function pass(peer: string, rows: number) {
-  const fsm = machine(modeOf(peer));
+function pass(rows: number) {
+  const fsm = machine();
   warmedUp.push(fsm);
   const checkNotified = watched(fsm.store);
   // Also in the warm-up, since the first full collection makes V8 discard some compiled code.
@@ -46,7 +45,7 @@ function pass(peer: string, rows: number) {
   return { times: { create, move }, checksum };
 }
 
-await warmUp(() => Promise.resolve(pass(order.peer, Math.min(WARM, order.rows)).times));
-const measured = pass(order.peer, order.rows);
+await warmUp(() => Promise.resolve(pass(Math.min(WARM, order.rows)).times));
+const measured = pass(order.rows);
 console.log(JSON.stringify({ figures: { ...measured.times, checksum: measured.checksum } }));
 process.exit(0);

@@ -37,7 +37,7 @@ const READS = Object.entries<(store: Shop) => unknown>({
   scan: (store) => store.read((db) => [...db.stock.scan()]),
   query: (store) => store.read(queryOn(tables)('stock')),
   'asOf the head': (store) => store.asOf(store.head).stock.first(),
-  'asOf now': (store) => store.asOf(new Date(Date.now() + 1)).stock.count(),
+  'asOf now': (store) => store.asOf(new Date('2100-01-01')).stock.count(),
   history: (store) => store.history('stock', 'ink'),
   diff: (store) => store.diff(0, store.head, { tables: ['stock'] }),
   snapshotThenFollow: (store) => store.snapshotThenFollow((db) => db.stock.has('ink')),
@@ -62,7 +62,7 @@ describe('a read through the store in a body', () => {
     await using stored = await openStore({ tables, events, log: new MemoryMedium().plan() });
     const pending = stored.transact((tx) => tx.stock.put({ id: 'ink', n: 1 }));
     const withLog = OF_THE_PAST.test(name) ? [] : [await shop().fork(), stored];
-    for (const store of [shop(), shop({ mode: 'production' }), ...withLog] as unknown as Shop[]) {
+    for (const store of [shop(), ...withLog] as unknown as Shop[]) {
       store.with((tx) => {
         const before = read(store);
         tx.prices.put({ id: 'pen', n: 1 });
@@ -188,12 +188,10 @@ describe('a read through the store in a fold', () => {
   const FAILED = { code: 'ProjectionFailed', cause: expect.objectContaining(UNTRACKED) };
 
   it.each(READS)('throws in a transaction, in the background and in the past: %s', async (_, read) => {
-    for (const mode of ['development', 'production']) {
-      const store: Shop = shop({ mode, projections: [reading(() => read(store))], onError() {} });
-      expect(() => sell(store)).toThrow(expect.objectContaining({ projection: 'sales' }));
-      expect(() => read(store)).not.toThrow();
-    }
-    const source = shop({ mode: 'production', onError() {} });
+    const store: Shop = shop({ projections: [reading(() => read(store))], onError() {} });
+    expect(() => sell(store)).toThrow(expect.objectContaining({ projection: 'sales' }));
+    expect(() => read(store)).not.toThrow();
+    const source = shop({ onError() {} });
     const sales = reading(() => read(source));
     sell(source);
     await expect(source.project(sales)).rejects.toMatchObject(FAILED);
@@ -201,13 +199,16 @@ describe('a read through the store in a fold', () => {
   });
 
   it('allows a view that was opened before, another store, and the entries of 0.12', () => {
-    // In development, opening any view in a fold is refused as impure, because it reads the clock.
-    const mode = 'production';
-    const other = shop();
-    const store: Shop = shop({ mode, projections: [reading(() => [before.stock.size, other.now().stock.size])] });
+    const store: Shop = shop({ projections: [reading(() => before.stock.size)] });
     const before = store.now();
-    expect(sell(store).changes).toMatchObject([{ after: { id: '[1,1]' } }]);
-    const older: Shop = shop({ mode, projections: [reading(() => older.now().stock.size)], ...olderRules({}) });
+    expect(sell(store).changes).toMatchObject([{ after: { id: '1' } }]);
+    // Opening a view reads the clock, which a fold may do in production mode.
+    const other = shop();
+    const unguarded = olderRules({ version: 2, mode: 'production' });
+    const reader = shop({ projections: [reading(() => other.now().stock.size)], ...unguarded });
+    expect(sell(reader).changes).toMatchObject([{ after: { id: '1' } }]);
+    const rules = olderRules({ mode: 'production' });
+    const older: Shop = shop({ projections: [reading(() => older.now().stock.size)], ...rules });
     expect(sell(older).changes).toMatchObject([{ after: { id: '1' } }]);
   });
 });

@@ -35,7 +35,7 @@ async function servedCopies(limits: object = {}) {
       },
     },
   });
-  const options = { tables, projections: [copies], projectionPast: 'recomputed', mode: 'production' } as const;
+  const options = { tables, projections: [copies], projectionPast: 'recomputed' } as const;
   const store = await openStore({ ...options, log: log() });
   onTestFinished(() => store.close());
   const access = { notes: { read: { text: 'x' }, past: true }, copies: { read: { id: { lt: 100 } }, past: true } };
@@ -67,7 +67,7 @@ it('stops a fold when its request ends', async () => {
   const { folds, handler, ask } = await servedCopies();
   const controller = new AbortController();
   folds.onFirst = () => {
-    queueMicrotask(() => controller.abort());
+    void Promise.resolve().then(() => controller.abort());
     // Use up the time slice.
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);
   };
