@@ -6,6 +6,7 @@ import { DEFAULT_KEEP, keepOptionError, type Keep } from '../log/retention/reten
 import { detached } from '../platform/async/async-context.js';
 import { invalidDefinition as invalid, refuseUnknownOptions, show } from '../platform/errors.js';
 import { platform } from '../platform/platform.js';
+import { outsideGuard } from '../platform/runtime/guarded-call.js';
 import { checkRuntime } from '../platform/runtime/check-runtime.js';
 import { ignoreRejection, isThenable } from '../platform/async/promises.js';
 import { warnOnce, type Warnings } from '../platform/warnings.js';
@@ -84,7 +85,7 @@ export function coreSettings(options: CoreOptions<Tables>, rules?: OutcomeRules)
   if (typeof onError !== 'function') throw invalid('onError', `must be a function, got ${show(onError)}`);
   if (typeof lineage !== 'string' || lineage === '')
     throw invalid('lineage', `must be a non-empty string, got ${show(lineage)}`);
-  const report = (error: unknown): void => ignoreErrors(() => detached(() => onError(error)));
+  const report = (error: unknown): void => ignoreErrors(() => detached(() => outsideGuard(() => onError(error))));
   return {
     derivedTables: new Set(),
     unlistedTables: [],

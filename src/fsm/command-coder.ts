@@ -2,7 +2,15 @@ import type { AnyCommand } from '../features/commands/command-types.js';
 import { callWithId } from '../features/commands/own-calls.js';
 import { Rejection } from '../features/commands/rejection.js';
 import type { Call } from '../features/commands/run-once.js';
-import { checkInputSize, json, MemoirError, strictly, type ByteCodec } from '../core/facade.js';
+import {
+  checkInputSize,
+  guarded,
+  json,
+  MemoirError,
+  SeededValues,
+  type ByteCodec,
+  type GuardLevel,
+} from '../core/facade.js';
 import type { MachineSetup } from '../store/facade.js';
 import { callCoder } from './call-encoding.js';
 import { decodeCommand, encodeCommand, type EncodedCommand } from './command-encoding.js';
@@ -14,11 +22,8 @@ export interface CommandCoderParts {
   readonly codec: ByteCodec;
   /** The name of a command whose input is not in that codec. */
   readonly undecoded: string | undefined;
-  /** Throws `ImpureFold` when a command reads a clock or anything else that differs between nodes. */
-  readonly development: boolean;
   readonly rules: { readonly version: number };
-  /** See `MachineSettings`. */
-  readonly isStrict: () => boolean;
+  readonly guardLevel: () => GuardLevel;
   readonly purityWatch: MachineSetup['purityWatch'];
 }
 
@@ -82,23 +87,22 @@ export class CommandCoder {
   decode({ name, version, at, input, call }: EncodedCommand, isRejected = false): DecodedCommand {
     const decodedCall = call && this.#calls.decode(call);
     const hasInput = decodedCall?.refusal === undefined && (!isRejected || name.startsWith('memoir.'));
-    const value = hasInput && name !== this.#parts.undecoded ? this.#decodeInput(name, version, input) : undefined;
-    const handler = isRejected ? reject : this.#handlerOf(name);
+    const value = hasInput && name !== this.#parts.undecoded ? this.#decodeInput(name, version, at, input) : undefined;
+    const handler = isRejected ? reject : this.#parts.commands.get(name)!.handler;
     // No spread: V8 (Node 20) creates a new hidden class whenever a field is added to a copied object.
     return { name, version, at, input, value, decodedCall, handler };
   }
 
-  #decodeInput(name: string, version: number, input: Uint8Array): unknown {
-    const { decode } = this.#inputs.get(name)!;
-    if (!this.#parts.isStrict()) return decode(version, input);
-    return strictly(`the input schema or an upcast of ${name}`, () => decode(version, input));
-  }
-
-  /** A handler also runs under `purely`, which leaves `Temporal.Now` to the watch. */
-  #handlerOf(name: string): AnyCommand['handler'] {
-    const { commands, purityWatch } = this.#parts;
-    const { handler } = commands.get(name)!;
-    return purityWatch?.watch(handler, `the command ${name}`, { path: `commands.${name}` }) ?? handler;
+  /** The input schema and the upcasts get the time at which the command was proposed. */
+  #decodeInput(name: string, version: number, at: number, input: Uint8Array): unknown {
+    const decode = (): unknown => this.#inputs.get(name)!.decode(version, input);
+    const level = this.#parts.guardLevel();
+    if (level === 'none') return decode();
+    const subject = `the input schema or an upcast of ${name}`;
+    const batch = new SeededValues(0, at, `input ${name}`);
+    if (level === 'strict') return guarded({ name: subject, batch }, decode);
+    // An old entry has passed with an impure input schema, so that is only a warning.
+    return guarded({ batch }, this.#parts.purityWatch?.watch(decode, subject, { path: `commands.${name}` }) ?? decode);
   }
 
   #unknown(name: string): string {

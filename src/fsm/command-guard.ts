@@ -1,22 +1,15 @@
-import { MemoirError, purely, strictly } from '../core/facade.js';
+import { guarded, MemoirError, SeededValues, type GuardLevel } from '../core/facade.js';
 
 /** Detects when a command uses data that is local to this node, because its outcome could then differ between nodes. */
 export class CommandGuard {
-  readonly #development: boolean;
-  readonly #isStrict: () => boolean;
+  readonly #level: () => GuardLevel;
   #name: string | undefined;
   #index = 0;
   #error: MemoirError | undefined;
 
-  /** @param isStrict see `MachineSettings` */
-  constructor(development: boolean, isStrict: () => boolean) {
-    this.#development = development;
-    this.#isStrict = isStrict;
-  }
-
-  /** True if handlers run with the impure globals replaced. */
-  get replacesGlobals(): boolean {
-    return this.#development || this.#isStrict();
+  /** @param level returns the level for the entry that is applied now */
+  constructor(level: () => GuardLevel) {
+    this.#level = level;
   }
 
   get isInCommand(): boolean {
@@ -24,10 +17,12 @@ export class CommandGuard {
   }
 
   /** Runs a handler. @throws `ImpureFold`, or the error of `halt`, whatever the handler has returned or thrown */
-  run(name: string, index: number, handler: () => unknown): unknown {
-    if (!this.replacesGlobals) return this.#run(name, index, handler);
-    const pure = this.#isStrict() ? strictly : purely;
-    return pure(`${name}, entry ${index},`, () => this.#run(name, index, handler));
+  run(name: string, index: number, at: number, handler: () => unknown): unknown {
+    const level = this.#level();
+    if (level === 'none') return this.#run(name, index, handler);
+    const batch = new SeededValues(index, at, `command ${name}`);
+    const guarding = { name: `${name}, entry ${index},`, batch, allowsNodeCrypto: level === 'lenient' };
+    return guarded(guarding, () => this.#run(name, index, handler));
   }
 
   #run(name: string, index: number, handler: () => unknown): unknown {

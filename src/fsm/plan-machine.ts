@@ -2,6 +2,8 @@ import {
   checkOptionNames,
   CURRENT_RULES,
   type EventSchemas,
+  guardLevel,
+  type GuardLevel,
   guardNodeRandomness,
   json,
   MemoirError,
@@ -54,16 +56,17 @@ export interface MachinePlan {
 /** @throws `DefinitionInvalid` */
 export function planMachine(options: AnyFsmOptions, hosting?: Hosting): MachinePlan {
   if (hosting === undefined) checkOptions(options);
-  const { effects, skipBackfill, previous, rebuild: _, record: _r, onInvalid: _o, contiguous: _c, ...rest } = options;
+  const { effects, skipBackfill, previous, mode = 'development', ...others } = options;
+  const { rebuild: _, record: _r, onInvalid: _o, contiguous: _c, ...rest } = others;
   const isActive = hosting?.release !== undefined;
-  const development = options.mode !== 'production';
-  const unrecorded = { ...checkPreviousOptions(previous), mode: options.mode ?? 'development' };
+  const unrecorded = { ...checkPreviousOptions(previous), mode: checkMode(mode) };
   let now = 0;
   let attached: MachineSetup | undefined;
   const rules = hosting?.release?.rules ?? { ...CURRENT_RULES };
   const isStrict = (): boolean => !isActive && rules.version >= 1;
   if (hosting === undefined) guardNodeRandomness();
-  const guard = new CommandGuard(development, isStrict);
+  const level = (): GuardLevel => guardLevel(rules, isStrict());
+  const guard = new CommandGuard(level);
   const machine: MachineSettings = {
     ...hostingSettings(options, hosting),
     halt: guard.halt.bind(guard),
@@ -89,11 +92,14 @@ export function planMachine(options: AnyFsmOptions, hosting?: Hosting): MachineP
   return {
     storeOptions,
     setTime,
-    complete: (store, ofNode = {}) => assemble(options, ofNode, { store, setup: attached!, guard, machine, setTime }),
+    complete: (store, ofNode = {}) =>
+      assemble(options, ofNode, { store, setup: attached!, guard, guardLevel: level, machine, setTime }),
   };
 }
 
-type Created = Pick<EntryApplierParts, 'store' | 'setup' | 'guard' | 'setTime'> & { readonly machine: MachineSettings };
+type Created = Pick<EntryApplierParts, 'store' | 'setup' | 'guard' | 'guardLevel' | 'setTime'> & {
+  readonly machine: MachineSettings;
+};
 
 function assemble(options: AnyFsmOptions, ofNode: NodeParts, created: Created): FsmParts {
   const { store, setup, guard, machine, setTime } = created;
@@ -118,8 +124,7 @@ function assemble(options: AnyFsmOptions, ofNode: NodeParts, created: Created): 
     hasSameInputs: isActive,
     givesUser: isActive && machine.rules.version >= 1,
     contiguous: options.contiguous ?? false,
-    development: options.mode !== 'production',
-    isStrict: machine.isStrict!,
+    guardLevel: created.guardLevel,
     purityWatch: setup.purityWatch,
     purityCheckEvery: options.checkPurity?.every ?? 0,
     setTime,
@@ -149,7 +154,7 @@ function hostingSettings(
   };
 }
 
-const OWN_OPTIONS = ['previous', 'onInvalid', 'contiguous', 'skipBackfill'];
+const OWN_OPTIONS = ['mode', 'previous', 'onInvalid', 'contiguous', 'skipBackfill'];
 
 /** The options of a store that a state machine lacks, and what to do instead. */
 const REFUSED: Readonly<Record<string, string>> = {
@@ -183,6 +188,12 @@ function checkOptions(options: AnyFsmOptions): void {
     throw invalid(`idWindow must be 1 or more, got ${idWindow}: a snapshot stores its index as the last id`);
   const reserved = SETUP_COMMANDS.find((name) => Object.hasOwn(commands, name));
   if (reserved !== undefined) throw invalid(`every state machine has a command ${reserved}: choose another name`);
+}
+
+/** Checks the option `mode`, which applies only to old entries. @throws `DefinitionInvalid` */
+function checkMode(mode: unknown): NonNullable<OutcomeRules['mode']> {
+  if (mode === 'development' || mode === 'production') return mode;
+  throw invalidOption('mode', "'development' or 'production'", mode);
 }
 
 /** Checks the option `previous` of a machine. @throws `DefinitionInvalid` */

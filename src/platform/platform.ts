@@ -1,6 +1,7 @@
 import { printError } from './print-error.js';
 import { detached } from './async/async-context.js';
 import { onAbort, type Abort } from './async/abort.js';
+import { outsideGuard } from './runtime/guarded-call.js';
 
 /** The longest delay of a timer, in ms. Node fires one with a longer delay at once. */
 export const TIMER_MS_MAX = 2 ** 31 - 1;
@@ -39,15 +40,18 @@ export interface Reclaimer {
   watch(target: object, release: () => void): void;
 }
 
-/** The clocks, timers and ids of the runtime. */
+const dateNow = (): number => Date.now();
+const performanceNow = (): number => performance.now();
+
+/** The clocks, timers and ids of the runtime. They are the real ones, also while a fold runs under the purity guard. */
 export const platform: Platform = {
-  clock: () => Date.now(),
-  steadyClock: () => timeOrigin() + performance.now(),
+  clock: () => outsideGuard(dateNow),
+  steadyClock: () => outsideGuard(() => timeOrigin() + performance.now()),
   lineage: randomIds(),
-  random: () => Math.random(),
+  random: () => outsideGuard(() => Math.random()),
   onError: printError,
   reclaimer: createReclaimer(),
-  elapsed: () => performance.now(),
+  elapsed: () => outsideGuard(performanceNow),
   pause,
   idle,
   wait,
@@ -80,7 +84,7 @@ function randomIds(): () => string {
   let at = 0;
   return () => {
     if (at === text.length) {
-      crypto.getRandomValues(random);
+      outsideGuard(() => crypto.getRandomValues(random));
       for (let i = 0; i < random.length; i++) digits[i] = HEX[random[i]!]!;
       text = decoder.decode(digits);
       at = 0;

@@ -5,6 +5,7 @@
 import type { OutcomeRules } from '../core/outcome-rules.js';
 import type { AnyChange, AnyEvent } from '../log/batch.js';
 import type { EarlyFolds, FoldingBody } from '../txn/transaction-hooks.js';
+import { SeededValues } from '../txn/seeded-values.js';
 import type { OpenTransaction } from '../txn/transaction.js';
 import { changeOf } from '../txn/writes/row-change.js';
 import { upstreamOf } from './building/projection-versions.js';
@@ -12,7 +13,7 @@ import type { PipelineRun } from './definition/pipeline-contract.js';
 import { hasInput } from './definition/projection.js';
 import { refuseChangedSources } from './pending-input.js';
 import type { Projector } from './projector.js';
-import { foldInMode, type Folds, type Runnable } from './run-folds.js';
+import { foldGuarded, type Folds, type Runnable } from './run-folds.js';
 
 type Body = FoldingBody<OpenTransaction>;
 
@@ -109,7 +110,7 @@ export class BodyFolds implements EarlyFolds {
       this.#body.foldEarly((tx) => {
         const { savepoint } = tx.engine;
         progress.folds ??= this.#foldsFor(one, tx);
-        foldInMode(progress.folds, tx, changes, events, this.#projector.guard);
+        foldGuarded(progress.folds, tx, changes, events, this.#projector.guardLevel);
         if (changes.length > 0) progress.changes = tx.engine.changes(changeOf, savepoint);
       });
     } catch (error) {
@@ -122,7 +123,8 @@ export class BodyFolds implements EarlyFolds {
     const { definition, label, scope, flatEvents, copiers } = one;
     const context = one.contextOf(tx, this.#body);
     const pipeline = definition.pipeline && this.#takeRun(one);
-    return { definition, contextOf: () => context, label, scope, pipeline, flatEvents, copiers };
+    const batchValues = new SeededValues(tx.offset, tx.at, definition.name);
+    return { definition, contextOf: () => context, label, batchValues, scope, pipeline, flatEvents, copiers };
   }
 
   #takeRun(one: Runnable): PipelineRun {

@@ -1,4 +1,4 @@
-import { purely } from '../../platform/runtime/purity-guard.js';
+import { guarded } from '../../platform/runtime/purity-guard.js';
 import type { Codec } from '../values/codec.js';
 import { copyPlain } from '../values/plain-data.js';
 import { plainToJson } from '../values/plain-json.js';
@@ -15,7 +15,7 @@ export function decodedDefault(codec: Codec): string | undefined {
   };
   try {
     const first = decode();
-    return first !== undefined && first === purely('a default', decode) ? first : undefined;
+    return first !== undefined && first === guarded({ name: 'a default' }, decode) ? first : undefined;
   } catch {
     // A custom codec need not expect `undefined`.
     return undefined;

@@ -1,7 +1,7 @@
 // Describes what a schema declares beside its structure: checks with their constants, and defaults. It reads no source
 // text and no messages, so all builds of a program agree. The result is part of the digests of a bare state machine.
 
-import { strictly } from '../../platform/runtime/purity-guard.js';
+import { guarded } from '../../platform/runtime/purity-guard.js';
 import { digestOf } from '../schema-history/digests.js';
 import { isObject } from '../values/codec.js';
 import { ARKTYPE_OPTIONS } from './arktype.js';
@@ -55,7 +55,7 @@ function constantsOf(node: Node): readonly (readonly [string, string | undefined
 /** Undefined if the value varies: Zod has a getter for each default, which calls the default if that is a function. */
 function read(node: Node, key: string): string | undefined {
   try {
-    const [first, second] = strictly('a default', () => [constantText(node[key]), constantText(node[key])]);
+    const [first, second] = guarded({ name: 'a default' }, () => [constantText(node[key]), constantText(node[key])]);
     return first === second ? first : undefined;
   } catch {
     return undefined;

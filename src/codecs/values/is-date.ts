@@ -6,7 +6,7 @@ function baseClassOf(type: DateConstructor): DateConstructor {
 
 export const BuiltInDate = /* @__PURE__ */ baseClassOf(Date);
 
-/** A fast `instanceof Date`. Under the purity guard, the global `Date` is a proxy, which makes `instanceof` slow. */
+/** A fast `instanceof Date`. Under the purity guard, the global `Date` changes, so V8 cannot inline the test. */
 export function isDate(value: unknown): value is Date {
   return value instanceof BuiltInDate;
 }

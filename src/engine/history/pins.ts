@@ -1,6 +1,6 @@
 import type { ConsumerPosition } from '../../log/byte-log.js';
 import { OffsetHeap } from '../../platform/collections/offset-heap.js';
-import { withImpurityListener } from '../../platform/runtime/impurity-listener.js';
+import { outsideGuard } from '../../platform/runtime/guarded-call.js';
 
 /**
  * An open view or a follower (`cursor`) that pins history, so that the store cannot remove it; see `store.holders()`.
@@ -33,7 +33,7 @@ export class Pins {
 
   constructor(clock: () => number) {
     // A command that opens a view does not get the time of its pin, so it is not blamed for the clock.
-    this.#clock = () => withImpurityListener(undefined, clock);
+    this.#clock = () => outsideGuard(clock);
   }
 
   get oldestView(): Pin | undefined {

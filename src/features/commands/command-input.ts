@@ -4,9 +4,10 @@ import { shapeOf } from '../../codecs/shapes/shape-from-codec.js';
 import { shapeToJson } from '../../codecs/shapes/shape-json.js';
 import type { StandardSchema } from '../../codecs/standard-schema/standard-schema.js';
 import type { Codec } from '../../codecs/values/codec.js';
-import { MemoirError, type ErrorFields } from '../../platform/errors.js';
-import { purely } from '../../platform/runtime/purity-guard.js';
+import { MemoirError } from '../../platform/errors.js';
+import type { Warn } from '../../platform/warnings.js';
 import type { CommandOptions } from './command-types.js';
+import { watchValues } from './impure-commands.js';
 import { hashOf } from './plain-hash.js';
 import { keyAdder, withRequiredKeys } from '../../codecs/values/required-keys.js';
 
@@ -19,16 +20,13 @@ interface InputDefinition {
   readonly options: CommandOptions<unknown>;
 }
 
-interface PurityWatch {
-  watch<P extends unknown[], A>(run: (...args: P) => A, subject: string, fields: ErrorFields): (...args: P) => A;
-}
-
 export interface InputEncoding {
   readonly codec: ByteCodec;
-  /** If true, upcasts throw `ImpureFold` when they read a clock or anything else that differs between nodes. */
-  readonly development: boolean;
   readonly rules: { readonly version: number };
-  readonly purityWatch?: PurityWatch | undefined;
+  /** Gets `ImpureFunction` if an upcast reads the clock or draws a random value. */
+  readonly warn?: Warn | undefined;
+  /** Set for the store of a state machine, whose upcasts get the time of their entry, and so need no warning. */
+  readonly machine?: object | undefined;
 }
 
 /** Encodes the inputs of a command, and decodes them in every version, converted to the current one. */
@@ -39,11 +37,11 @@ export class CommandInputCoder {
   /**
    * Decodes an input of a version from 1 to the current one.
    *
-   * @throws `Damaged`, `ImpureFold`, and what upcasts throw
+   * @throws `Damaged`, and what upcasts throw
    */
   readonly decode: (version: number, bytes: Uint8Array) => unknown;
   readonly #name: string;
-  readonly #development: boolean;
+  readonly #warn: Warn | undefined;
   readonly #current: StoredValueCoder;
   /**
    * Like `#current`, but also runs the Standard Schema, if there is one. That schema runs only where the command is
@@ -64,7 +62,7 @@ export class CommandInputCoder {
     this.version = version;
     this.digest = hashOf(shapeToJson(shapeOf(codec)));
     this.#name = name;
-    this.#development = encoding.development;
+    this.#warn = encoding.machine === undefined ? encoding.warn : undefined;
     this.#current = compileCoder(codec, encoding.codec);
     this.#proposed = schema === undefined ? this.#current : valueCoder(schema, encoding.codec);
     this.#upcasts = Array.from({ length: version - 1 }, (_, i) => {
@@ -75,9 +73,7 @@ export class CommandInputCoder {
       const convert = (input: never): unknown => to(withRequiredKeys(input, old, encoding.rules));
       return { coder: compileCoder(upcast.codec, encoding.codec), to: convert };
     });
-    const decode = this.#decode.bind(this);
-    const fields = { path: `commands.${name}` };
-    this.decode = encoding.purityWatch?.watch(decode, `the input schema of the command ${name}`, fields) ?? decode;
+    this.decode = this.#decode.bind(this);
     const unused = Object.keys(upcasts).find((from) => !(Number(from) >= 1 && Number(from) < version));
     if (unused !== undefined) throw invalid(name, `there is an upcast from ${unused}, but version is ${version}`);
   }
@@ -106,9 +102,16 @@ export class CommandInputCoder {
     const upcasts = this.#upcasts.slice(version - 1);
     const old = upcasts[0]!.coder.decode(bytes);
     const convert = (): unknown => upcasts.reduce<unknown>((input, { to }) => to(input as never), old);
-    const input = this.#development ? purely(`an upcast of ${this.#name} from ${version}`, convert) : convert();
+    const input = this.#warn === undefined ? convert() : watchValues(convert, (global) => this.#warnOf(global));
     // The round trip validates the converted input, and normalizes it like a newly proposed one.
     return this.#current.decode(this.#current.encodeStored(input));
+  }
+
+  #warnOf(global: string): void {
+    const message = (): string =>
+      `an upcast of the command ${this.#name} used ${global}, so each run can get another input. Let it depend only ` +
+      'on its argument';
+    this.#warn?.('ImpureFunction', { path: `commands.${this.#name}` }, message);
   }
 }
 

@@ -120,7 +120,7 @@ export class CommandRunner {
   #executionOf(encoded: EncodedCall, progress: Progress, host: CallHost, work: CallWork | undefined): Execution {
     const { name, call, version, input } = encoded;
     const { settings, logKind, committer, outcomes } = this.#parts;
-    const { commands, callRecorder, development, warn } = settings;
+    const { commands, callRecorder, warn } = settings;
     const definition = commands.get(name)!;
     const inputs = this.#inputs.get(name)!;
     // Each run decodes its own input, since a handler may modify it and then run again.
@@ -143,7 +143,7 @@ export class CommandRunner {
         const entry = entryNow();
         const info = infoOfCall({ ...call, user: { ...call.user } }, tx.at, entry?.index, entry?.term);
         const run = (): unknown => checkCommand(tx, definition.handler(tx, decode() as never, info));
-        return development ? warnIfImpure(warn, { name, definition }, run) : run();
+        return warnIfImpure(warn, { name, definition }, run);
       },
       sync: () => {
         if (progress.hasSynced) return undefined;

@@ -1,4 +1,4 @@
-import { watchPurity } from '../../platform/runtime/purity-guard.js';
+import { guarded } from '../../platform/runtime/purity-guard.js';
 import type { Warn } from '../../platform/warnings.js';
 import type { AnyCommand } from './command-types.js';
 
@@ -15,9 +15,10 @@ const INSTEAD: Readonly<Record<string, string>> = {
 
 /** Runs a handler, and calls `listener` with the name of each clock or random global that it uses. */
 export function watchValues<A>(handler: () => A, listener: (global: string) => void): A {
-  return watchPurity(handler, (global) => {
+  const onUse = (global: string): void => {
     if (global in INSTEAD) listener(global);
-  });
+  };
+  return guarded({ onUse }, handler);
 }
 
 /** Runs the handler of a command, and warns if it reads the clock or draws a random value. */

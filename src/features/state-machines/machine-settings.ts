@@ -30,9 +30,9 @@ export interface MachineSettings {
   readonly skipBackfill?: readonly string[] | undefined;
   /** `online` if the active release has the leader build its projections from the log. */
   readonly rebuild?: 'online' | undefined;
-  /** True to warn of impure functions of the program, in development mode. */
+  /** True to warn of impure functions of the program. */
   readonly watchesPurity?: boolean;
-  /** True if impure code halts the machine in every mode: it has switched its rules, and no release compares it. */
+  /** True if the purity guard applies in full: the machine has switched its rules, and no release compares it. */
   readonly isStrict?: () => boolean;
   readonly attach: (setup: MachineSetup) => void;
 }

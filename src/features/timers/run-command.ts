@@ -38,7 +38,7 @@ export function inputOfTimer(row: TimerRow, { commandInputs, rules }: TimerComma
 export function runCommandOf(
   tx: { readonly at: number },
   row: TimerRow,
-  settings: TimerCommands & { readonly development: boolean; readonly warn: Warn },
+  settings: TimerCommands & { readonly warn: Warn },
   origin: EntryInfo | string,
   position?: Pick<EntryInfo, 'index' | 'term'>,
 ): void {
@@ -51,8 +51,8 @@ export function runCommandOf(
   const [lineage, entry] = typeof origin === 'string' ? [origin] : ['', origin];
   const run = () =>
     runInTransaction(tx, { handler }, input, `memoir.timer:${lineage}:${row.serial}:${row.at}`, entry ?? position);
-  // A state machine refuses an impure handler itself.
-  if (settings.development && entry === undefined) warnIfImpure(settings.warn, { name, definition }, run);
+  // A state machine guards its handlers itself.
+  if (entry === undefined) warnIfImpure(settings.warn, { name, definition }, run);
   else run();
 }
 

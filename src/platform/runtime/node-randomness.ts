@@ -1,13 +1,14 @@
 // Extends the guard of a bare machine to the random functions of `node:crypto`, which programs import by name.
 
+import { running } from './guarded-call.js';
+import { RANDOMNESS, refuse } from './guarded-globals.js';
 import { fromNode } from './heap-limits.js';
-import { refuseRandomness } from './purity-guard.js';
 
 const FUNCTIONS = ['randomUUID', 'randomBytes', 'randomInt', 'randomFillSync'] as const;
 
 let isGuarded = false;
 
-/** Wraps the functions once, and for good. Outside `strictly`, they behave as before. */
+/** Wraps the functions once, and for good. Outside the guard, they behave as before. */
 export function guardNodeRandomness(): void {
   if (isGuarded) return;
   isGuarded = true;
@@ -16,7 +17,7 @@ export function guardNodeRandomness(): void {
     for (const name of FUNCTIONS) {
       const guarded = new Proxy(crypto[name], {
         apply(original, self, args: unknown[]): unknown {
-          refuseRandomness(`${name} of node:crypto`);
+          if (running.call?.allowsNodeCrypto === false) refuse(`${name} of node:crypto`, RANDOMNESS);
           return Reflect.apply(original, self, args);
         },
       });

@@ -1,26 +1,31 @@
-// Replaces functions of the host, such as `Math.random`, by proxies, and puts them back. The purity guard does that for
-// each entry of a state machine.
+// Replaces functions of the host, such as `Math.random`, by stand-ins, and puts them back. The purity guard does that
+// for each fold and each command.
 
 import { generate, numbered } from './generated-code.js';
+
+export type HostFunction = (this: unknown, ...args: unknown[]) => unknown;
+
+/** Creates the stand-in for a function. */
+export type Wrap = (original: HostFunction) => HostFunction;
 
 export interface Swap {
   readonly replace: () => void;
   readonly restore: () => void;
 }
 
-/** A property whose function can be replaced by a proxy. */
+/** A property whose function can be replaced by a stand-in. */
 export class SwappedProperty {
   readonly holder: Record<string, unknown>;
   readonly key: string;
-  /** The function that was last replaced, and its proxy. Until then, a symbol that no property has as its value. */
+  /** The function that was last replaced, and its stand-in. Until then, a symbol that no property has. */
   original: unknown = Symbol();
-  proxy: unknown = this.original;
-  readonly #traps: ProxyHandler<object>;
+  standIn: unknown = this.original;
+  readonly #wrap: Wrap;
 
-  constructor(holder: object, key: string, traps: ProxyHandler<object>) {
+  constructor(holder: object, key: string, wrap: Wrap) {
     this.holder = holder as Record<string, unknown>;
     this.key = key;
-    this.#traps = traps;
+    this.#wrap = wrap;
   }
 
   /** Replaces the property, unless it is read-only. */
@@ -30,14 +35,14 @@ export class SwappedProperty {
     if (found !== this.original) {
       if (typeof found !== 'function' || Reflect.getOwnPropertyDescriptor(holder, key)?.writable !== true) return;
       this.original = found;
-      this.proxy = proxyFor(found, this.#traps);
+      this.standIn = standInFor(found as HostFunction, this.#wrap);
     }
-    holder[key] = this.proxy;
+    holder[key] = this.standIn;
   }
 
   /** Keeps a value that was assigned meanwhile, e.g. by fake timers. */
   restore(): void {
-    if (this.holder[this.key] === this.proxy) this.holder[this.key] = this.original;
+    if (this.holder[this.key] === this.standIn) this.holder[this.key] = this.original;
   }
 }
 
@@ -49,9 +54,9 @@ export function swapOf(properties: readonly SwappedProperty[]): Swap {
   const forEach = (statement: (place: string, one: string) => string): string =>
     properties.map(({ key }, i) => statement(`holder${i}[${JSON.stringify(key)}]`, `property${i}`)).join('\n');
   const replace = forEach(
-    (place, one) => `if (${place} === ${one}.original) ${place} = ${one}.proxy; else ${one}.replace();`,
+    (place, one) => `if (${place} === ${one}.original) ${place} = ${one}.standIn; else ${one}.replace();`,
   );
-  const restore = forEach((place, one) => `if (${place} === ${one}.proxy) ${place} = ${one}.original;`);
+  const restore = forEach((place, one) => `if (${place} === ${one}.standIn) ${place} = ${one}.original;`);
   const holders = properties.map(({ holder }) => holder);
   const scope = { ...numbered('holder', holders), ...numbered('property', properties) };
   return (
@@ -66,14 +71,12 @@ export function swapOf(properties: readonly SwappedProperty[]): Swap {
   );
 }
 
-const proxies = new WeakMap<object, object>();
+/** By original, and by itself: a program may put a stand-in that it has kept into the place of the original. */
+const standIns = new WeakMap<HostFunction, HostFunction>();
 
-/** Wraps a function in a proxy. Code may keep the proxy, so outside of a pure function it behaves like the original. */
-export function proxyFor(original: object, traps: ProxyHandler<object>): object {
-  let proxy = proxies.get(original);
-  if (proxy === undefined) {
-    proxy = new Proxy(original, traps);
-    proxies.set(original, proxy);
-  }
-  return proxy;
+/** Two properties with the same function get the same stand-in, so that `date.constructor === Date` holds. */
+export function standInFor(original: HostFunction, wrap: Wrap): HostFunction {
+  const standIn = standIns.get(original) ?? wrap(original);
+  standIns.set(original, standIn).set(standIn, standIn);
+  return standIn;
 }

@@ -1,4 +1,4 @@
-import { purely } from '../../core/facade.js';
+import { guarded } from '../../core/facade.js';
 import type { AnyFact, Decider } from '../../store/facade.js';
 import { findDifference } from './difference.js';
 
@@ -57,11 +57,11 @@ export function specificationOf<S, C, F extends AnyFact>(by: Decider<S, C, F>): 
   return (events) => ({
     when: (command) => {
       const evolved = (from: () => S, facts: readonly F[]): S =>
-        purely('evolve', () => facts.reduce((state, event) => by.evolve(state, event), from()));
+        guarded({ name: 'evolve' }, () => facts.reduce((state, event) => by.evolve(state, event), from()));
       const before = evolved(() => by.initialState(), events);
       let emitted: () => readonly F[];
       try {
-        const decided = [purely('decide', () => by.decide(command, before))].flat() as readonly F[];
+        const decided = [guarded({ name: 'decide' }, () => by.decide(command, before))].flat() as readonly F[];
         emitted = () => decided;
       } catch (error) {
         emitted = () => {

@@ -46,15 +46,13 @@ export function tupleProblems(files: readonly Parsed[]): string[] {
 
 /** Calls that read the clock, except for `Date.now`, which oxlint reports. */
 export function dateProblems(files: readonly Parsed[]): string[] {
-  return files
-    .filter((file) => file.path !== 'src/platform/runtime/purity-guard.ts')
-    .flatMap((file) =>
-      file.nodes
-        .filter(
-          (node) => /^(New|Call)/.test(node.type) && /^(new )?Date(\(\))?$/.test(file.text.slice(node.start, node.end)),
-        )
-        .map((node) => `${file.path}:${file.lineOf(node.start)} reads the clock`),
-    );
+  return files.flatMap((file) =>
+    file.nodes
+      .filter(
+        (node) => /^(New|Call)/.test(node.type) && /^(new )?Date(\(\))?$/.test(file.text.slice(node.start, node.end)),
+      )
+      .map((node) => `${file.path}:${file.lineOf(node.start)} reads the clock`),
+  );
 }
 
 /** Tests whose title contains `should`. */

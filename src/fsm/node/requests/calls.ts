@@ -101,15 +101,12 @@ export class Calls {
   #stacks: CommandStacks | undefined;
 
   constructor(host: NodeHost, store: ReplicatedStore) {
-    const { commands, development, rules } = store.parts.settings;
+    const { commands, rules, warn } = store.parts.settings;
     this.#host = host;
     this.#store = store;
     this.#deadlines = new Deadlines(host.runtime);
     this.#inputs = new Map(
-      Array.from(commands, ([name, one]) => [
-        name,
-        new CommandInputCoder(name, one, { codec: json, development, rules }),
-      ]),
+      Array.from(commands, ([name, one]) => [name, new CommandInputCoder(name, one, { codec: json, rules, warn })]),
     );
     this.#runner = new CommandRunner(store.parts, this.#inputs);
   }

@@ -27,7 +27,7 @@ export class EntrySource implements CommandSource {
     entries: Iterable<Entry> | AsyncIterable<Entry>,
     codec: ByteCodec,
   ) {
-    const encoding = { codec, development: false, rules: CURRENT_RULES };
+    const encoding = { codec, rules: CURRENT_RULES };
     this.#commands = commands;
     this.#inputs = new Map(Array.from(commands, ([name, one]) => [name, new CommandInputCoder(name, one, encoding)]));
     this.#entries = Symbol.asyncIterator in entries ? entries[Symbol.asyncIterator]() : entries[Symbol.iterator]();
