@@ -240,15 +240,15 @@ export interface Fsm<S extends Tables, C extends Commands<S, E>, E extends Event
    * Applies an entry as one batch, even if its command is rejected. An entry at or below `appliedIndex` has no effect,
    * unless its term shows that it is from another log: then it cannot be applied.
    *
-   * In every mode, a command or a fold that uses the clock, randomness or a timer throws `ImpureFold`.
+   * In a command or a fold, the clock stands at the entry's time, and `Math.random` is the same on every machine.
    * After `EntryInvalid` or `ImpureFold`, deploy corrected code, and restore a snapshot; with the reason `NodeLocal`, a
    * later one from another machine. If all machines halt at one entry, deploy a handler that rejects that `index`.
    * `HistoryFull` is not a halt: close what `store.holders()` lists, and retry.
    *
-   * The check for impure calls covers handlers, the codecs and upcasts of their inputs, and folds. It finds
-   * `Date.now()`, `Temporal.Now`, `Math.random`, `fetch`, timers and promises, and `randomUUID`, `randomBytes`,
-   * `randomInt` and `randomFillSync` of `node:crypto`. It misses variables outside the tables, the time zone, other
-   * imported functions, and references that were taken earlier, as in `const { now } = Date`.
+   * Handlers, the codecs and upcasts of their inputs, and folds throw `ImpureFold` for `fetch`, timers, promises and
+   * `crypto`, including `randomUUID`, `randomBytes`, `randomInt` and `randomFillSync` of `node:crypto`. That check
+   * misses variables outside the tables, the time zone, other imported functions, and references that were taken
+   * earlier, as in `const { now } = Date`.
    *
    * @throws `EntryInvalid` if the entry cannot be applied, needs history that this node lacks, or follows a record of
    *   other definitions, and `ImpureFold`: both halt the machine; `HistoryFull`, after which the same entry can be

@@ -96,8 +96,8 @@ export interface CommandOptions<I, C = Codec> {
    */
   readonly upcasts?: Readonly<Record<number, Upcast<I, C>>>;
   /**
-   * `false` states that the handler reads the clock or draws random values on purpose. Otherwise, a served store in
-   * development mode warns of that. A state machine refuses it in any case.
+   * `false` states that the handler reads the clock or draws random values on purpose. Otherwise, a store warns of
+   * that. In `createFsm`, a handler always gets the entry's time, and `Math.random` is seeded by the entry.
    */
   readonly deterministic?: boolean;
 }

@@ -15,9 +15,7 @@ export interface FoldedBatch {
   readonly meta: Meta;
 }
 
-/**
- * Deterministic replacements for `Date.now` and `Math.random`, because a fold must give the same result on every run.
- */
+/** The time and the random numbers of a fold, which are the same on every run. */
 export interface FoldTools {
   /** When the batch was committed, in milliseconds since 1970. */
   readonly at: number;
@@ -130,9 +128,9 @@ export interface TableProjection<O extends Tables, S extends Tables, E extends E
   /**
    * The functions that update `tables` for each event and each changed source row; see {@link Folds}.
    *
-   * If a projection's code is not deterministic, a rebuild gives different rows. In development mode, memoir throws
-   * `ImpureFold` if the code reads the clock or calls `Math.random`. You get no error if the code depends on the
-   * machine's time zone or locale.
+   * If a projection's code is not deterministic, a rebuild gives different rows. So the clock stands at `tx.at` while
+   * a fold runs, and `Math.random` is seeded by the batch. Timers, `fetch` and the global `crypto` throw `ImpureFold`.
+   * You get no error if the code depends on the machine's time zone or locale.
    */
   readonly on: NoInfer<Folds<O, S, E>>;
 }

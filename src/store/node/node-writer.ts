@@ -52,7 +52,7 @@ export class NodeWriter extends DurableWriter {
 
   override checkWritable(): void {
     super.checkWritable();
-    // A nested call fails anyway. It may come from a fold, where reading the clock is forbidden.
+    // A nested call fails anyway.
     const refusal = this.#parts.parts.transactions.isRunning ? undefined : this.#parts.refusal();
     if (refusal !== undefined) throw refusal;
   }

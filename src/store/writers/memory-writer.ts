@@ -36,7 +36,7 @@ export class MemoryWriter implements FullWriter {
 
   transact(body: AnyBody, options: AnyTransactOptions): unknown {
     try {
-      // Do not time a nested call: it may come from a fold, where reading the clock is forbidden.
+      // Do not time a nested call, which fails anyway.
       if (--this.#untilSample > 0 || this.#parts.transactions.isRunning) return this.transactOnce(body, options);
       this.#untilSample = SAMPLED;
       const start = platform.elapsed();

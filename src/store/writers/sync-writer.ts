@@ -41,7 +41,7 @@ export class SyncWriter implements FullWriter {
 
   transact(body: AnyBody, options: AnyTransactOptions): unknown {
     const { transactions, writes } = this.#parts;
-    // Do not time a nested call: it may come from a fold, where reading the clock is forbidden.
+    // Do not time a nested call, which fails anyway.
     const start = transactions.isRunning ? undefined : platform.elapsed();
     try {
       this.checkWritable();

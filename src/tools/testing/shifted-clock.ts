@@ -21,7 +21,7 @@ export function shiftClock(): () => void {
   const ahead = (): number => ms;
   const real = Date.now;
   const now = (): number => real() + ms;
-  const undoes = [...dates(now), ...formats(now), ...stopwatches(ahead), timeZone()];
+  const undoes = [...dates(now), ...formats(), ...stopwatches(ahead), timeZone()];
   return () => {
     // Code may have kept a reference to a shifted clock, which must return the real time from now on.
     ms = 0;
@@ -43,19 +43,20 @@ function dates(now: InMs): Undo[] {
 
 type Format = (this: Intl.DateTimeFormat, date: Date | number) => unknown;
 
-function formats(now: InMs): Undo[] {
+/** They read the global `Date`, so that they give the entry's time in a handler, as the originals do. */
+function formats(): Undo[] {
   const { prototype } = Intl.DateTimeFormat;
   const real = Object.getOwnPropertyDescriptors(prototype) as Record<string, PropertyDescriptor>;
   return [
     replaced(prototype, 'format', {
       get(this: Intl.DateTimeFormat) {
         const format = real['format']!.get!.call(this) as Intl.DateTimeFormat['format'];
-        return (date?: Date | number) => format(date ?? now());
+        return (date?: Date | number) => format(date ?? Date.now());
       },
     }),
     replaced(prototype, 'formatToParts', {
       value(this: Intl.DateTimeFormat, date?: Date | number) {
-        return (real['formatToParts']!.value as Format).call(this, date ?? now());
+        return (real['formatToParts']!.value as Format).call(this, date ?? Date.now());
       },
     }),
   ];
@@ -67,9 +68,12 @@ function stopwatches(ahead: InMs): Undo[] {
   if (performance !== undefined) {
     const now = performance.now.bind(performance);
     const { timeOrigin } = performance;
+    // In a handler, the purity guard replaces `now` on the prototype, and makes the prototype's `timeOrigin` 0.
+    const prototype = Object.getPrototypeOf(performance) as object;
+    const isGuarded = (): boolean => Reflect.get(prototype, 'timeOrigin', performance) === 0;
     undoes.push(
-      replaced(performance, 'now', { value: () => now() + ahead() }),
-      replaced(performance, 'timeOrigin', { get: () => timeOrigin + ahead() }),
+      replaced(Object.hasOwn(performance, 'now') ? performance : prototype, 'now', { value: () => now() + ahead() }),
+      replaced(performance, 'timeOrigin', { get: () => (isGuarded() ? 0 : timeOrigin + ahead()) }),
     );
   }
   if (process !== undefined) {

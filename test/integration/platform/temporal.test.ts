@@ -7,29 +7,16 @@ import { buildProgram } from '../../support/processes/build-program.js';
 
 const node = async (...args: string[]) => (await promisify(execFile)(process.execPath, args)).stdout;
 
-async function run(mode: string): Promise<{ outcomes: unknown[]; refusal: string; bare: string; warnings: string[] }> {
-  return JSON.parse(await node(await buildProgram('test/support/processes/temporal-program.ts'), mode)) as never;
+async function run(): Promise<{ outcomes: unknown[]; refusal: string; bare: string; warnings: string[] }> {
+  return JSON.parse(await node(await buildProgram('test/support/processes/temporal-program.ts'))) as never;
 }
 
 // Some builds of Node 26 have no Temporal: see src/features/past-states/timeline/time-zone.ts.
 describe.runIf('Temporal' in globalThis)('Temporal.Now', () => {
-  it('gets a warning in a fold and in a command, and changes no outcome', async () => {
-    const { outcomes, warnings } = await run('development');
-    expect(outcomes).toEqual([true, true, true, true, true]);
-    expect(warnings.filter((one) => one.includes('Temporal')).map((one) => one.split(' used Temporal.Now')[0])).toEqual(
-      ['ImpureFunction: a fold of days', 'ImpureCommand: the command put'],
-    );
-  });
-
-  it.each(['development', 'production'])(
-    'halts createFsm, and a node refuses it in a step, in %s mode',
-    async (mode) => {
-      expect(await run(mode)).toMatchObject({ bare: 'ImpureFold', refusal: 'ImpureFold' });
-    },
-  );
-
-  it('gets no warning in production', async () => {
-    const { outcomes, warnings } = await run('production');
-    expect([outcomes, warnings.filter((one) => one.includes('Temporal'))]).toEqual([Array(5).fill(true), []]);
+  it("works in folds and commands, gets a warning only in a store's command, and is refused in a step", async () => {
+    const { warnings, ...results } = await run();
+    expect(results).toEqual({ outcomes: [true, true, true, true], bare: 'accepted', refusal: 'ImpureFold' });
+    const subjects = warnings.filter((one) => one.includes('Temporal')).map((one) => one.split(' used Temporal')[0]);
+    expect(new Set(subjects)).toEqual(new Set(['ImpureCommand: the command put']));
   });
 });

@@ -46,6 +46,7 @@ import { runCommands } from './features/run-commands.js';
 import { servedCommands } from './features/served-commands.js';
 import { standardSchemas } from './features/standard-schemas.js';
 import { standby } from './features/standby.js';
+import { standingClock } from './features/standing-clock.js';
 import { streamsAsState } from './features/streams-as-state.js';
 import { stuckRows } from './features/stuck-rows.js';
 import { subscriptions } from './features/subscriptions.js';
@@ -81,6 +82,7 @@ export const features = [
   followingProjections,
   pipelines,
   unchangedValues,
+  standingClock,
   effects,
   timers,
   liveQueries,

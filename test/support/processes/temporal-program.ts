@@ -1,4 +1,4 @@
-/** Reads `Temporal.Now` in each kind of function, and prints outcomes and warnings. Its argument is the mode. */
+/** Reads `Temporal.Now` in each kind of function, and prints outcomes and warnings. */
 import { z } from 'zod';
 
 import { commandOn } from '../../../src/entries/commands.js';
@@ -6,7 +6,6 @@ import { createFsm, openNode } from '../../../src/entries/fsm.js';
 import { createStore, projection, table, type MemoirError } from '../../../src/entries/index.js';
 import { serve, sessionTables } from '../../../src/entries/server.js';
 import { localCluster } from '../../../src/entries/testing.js';
-import { purely } from '../../../src/platform/runtime/purity-guard.js';
 
 const { Now } = Reflect.get(globalThis, 'Temporal') as {
   readonly Now: { instant(): { readonly epochMilliseconds: number }; plainDateISO(): { readonly year: number } };
@@ -15,7 +14,6 @@ const isLate = (): boolean => Now.instant().epochMilliseconds > 0;
 
 const warnings: string[] = [];
 const shared = {
-  mode: process.argv[2] as 'development' | 'production',
   onError: (error: unknown) => void warnings.push(`${(error as MemoirError).reason}: ${(error as Error).message}`),
 };
 const Row = z.object({ id: z.string(), isLate: z.boolean() });
@@ -74,5 +72,5 @@ function runOnBareMachine(): string {
 
 const early = [fold(), await runServed()];
 const { value, refusal } = await runAndMigrate();
-const outcomes = [...early, value, purely('a function', isLate), isLate()];
+const outcomes = [...early, value, isLate()];
 console.log(JSON.stringify({ outcomes, refusal, bare: runOnBareMachine(), warnings: [...new Set(warnings)] }));

@@ -201,13 +201,11 @@ describe('a read through the store in a fold', () => {
   });
 
   it('allows a view that was opened before, another store, and the entries of 0.12', () => {
-    // In development, opening any view in a fold is refused as impure, because it reads the clock.
-    const mode = 'production';
     const other = shop();
-    const store: Shop = shop({ mode, projections: [reading(() => [before.stock.size, other.now().stock.size])] });
+    const store: Shop = shop({ projections: [reading(() => [before.stock.size, other.now().stock.size])] });
     const before = store.now();
     expect(sell(store).changes).toMatchObject([{ after: { id: '[1,1]' } }]);
-    const older: Shop = shop({ mode, projections: [reading(() => older.now().stock.size)], ...olderRules({}) });
+    const older: Shop = shop({ projections: [reading(() => older.now().stock.size)], ...olderRules({}) });
     expect(sell(older).changes).toMatchObject([{ after: { id: '1' } }]);
   });
 });

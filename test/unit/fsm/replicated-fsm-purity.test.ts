@@ -6,7 +6,7 @@ import { createFsm } from '../../../src/entries/fsm.js';
 import { projection, table } from '../../../src/entries/index.js';
 import { CURRENT_RULES } from '../../../src/core/outcome-rules.js';
 import { decodeCommand, encodeCommand } from '../../../src/fsm/command-encoding.js';
-import { purely } from '../../../src/platform/runtime/purity-guard.js';
+import { guarded } from '../../../src/platform/runtime/purity-guard.js';
 import { errorOf } from '../../support/assertions/thrown-errors.js';
 import { buildFsm } from '../../support/state-machines/planned-machine.js';
 
@@ -23,6 +23,7 @@ const Input = t.strict({ id: t.refinement(t.string, (id) => id !== WARNS || Date
 const commands = {
   add: command(Input, (tx, note) => void tx.notes.insert(note)),
   stamp: command(Input, () => Date.now()),
+  draw: command(Input, () => crypto.randomUUID()),
 };
 
 type Call = readonly [name: keyof typeof commands, id: string];
@@ -33,7 +34,7 @@ const unmarked = (data: Uint8Array): Uint8Array => encodeCommand(decodeCommand(d
 /** Its entries have the old rules, under which an impure input schema only warns. */
 function machine(onError: (error: unknown) => void = () => {}) {
   const fsm = createFsm({ tables, commands, onError });
-  const encoder = createFsm({ tables, commands, mode: 'production' });
+  const encoder = createFsm({ tables, commands });
   const entriesOf = (calls: readonly Call[]) =>
     calls.map(([name, id], i) => ({ index: i + 1, term: 1, data: unmarked(encoder.encode(name, { id }, { at: 1 })) }));
   return { fsm, entriesOf };
@@ -43,7 +44,7 @@ const adds = (...ids: string[]): Call[] => ids.map((id) => ['add', id]);
 
 afterEach(() => void vi.unstubAllGlobals());
 
-describe('a group of entries in development mode', () => {
+describe('a group of entries', () => {
   it('replaces the globals once', () => {
     const { fsm, entriesOf } = machine();
     const entries = entriesOf(adds('a', 'b', 'c'));
@@ -72,7 +73,7 @@ describe('a group of entries in development mode', () => {
     const seen: boolean[] = [];
     const { fsm, entriesOf } = machine(() => {
       seen.push(isGuarded());
-      purely('a function', () => {});
+      guarded({ name: 'a function' }, () => {});
       seen.push(isGuarded());
     });
     fsm.applyBatch(entriesOf(adds('a', WARNS, 'b')));
@@ -82,13 +83,13 @@ describe('a group of entries in development mode', () => {
   it('guards a global that onError has replaced', () => {
     const { fsm, entriesOf } = machine(() => vi.stubGlobal('Date', class extends OriginalDate {}));
     const entries = entriesOf([...adds('a', WARNS), ['stamp', 'b']]);
-    expect(errorOf(() => fsm.applyBatch(entries))).toMatchObject({ code: 'ImpureFold' });
+    expect(fsm.applyBatch(entries).at(-1)).toMatchObject({ status: 'accepted', value: 1 });
   });
 
   it('halts at an impure command that follows a rejected one, and restores the globals', () => {
     const { fsm, entriesOf } = machine();
-    const entries = entriesOf([...adds('a', 'a', 'b'), ['stamp', 'c'], ...adds('d')]);
-    expect(errorOf(() => fsm.applyBatch(entries)).message).toMatch(/^stamp, entry 4, used Date.now/);
+    const entries = entriesOf([...adds('a', 'a', 'b'), ['draw', 'c'], ...adds('d')]);
+    expect(errorOf(() => fsm.applyBatch(entries)).message).toMatch(/^draw, entry 4, used crypto.randomUUID/);
     expect([fsm.appliedIndex, isGuarded()]).toEqual([3, false]);
   });
 });
@@ -103,6 +104,7 @@ it('freezes the meta of an entry in development mode', () => {
 
 describe('a machine without a release', () => {
   const PLACES = ['handler', 'caught', 'codec', 'upcast', 'fold'] as const;
+  const PROPOSED_AT = 5;
   type Place = (typeof PLACES)[number];
 
   /** A machine that calls `impure` in one place, and a command that gets there. */
@@ -132,17 +134,20 @@ describe('a machine without a release', () => {
     });
     const definitions = { tables, commands: { add }, projections: [copies], mode: 'production', ...options };
     const encoder = createFsm({ tables, commands: { add: command(Note, () => {}) } });
-    return { fsm: buildFsm(definitions as never, hosting as never), data: encoder.encode('add', { id: 'a' }) };
+    return {
+      fsm: buildFsm(definitions as never, hosting as never),
+      data: encoder.encode('add', { id: 'a' }, { at: PROPOSED_AT }),
+    };
   }
 
-  const random = () => Math.random();
+  const random = () => crypto.randomUUID();
 
-  it.each(PLACES)('halts in production at randomness in the place: %s', (place) => {
+  it.each(PLACES)('halts at cryptographic randomness in the place: %s', (place) => {
     for (const method of ['apply', 'applyBatch']) {
       const { fsm, data } = impureIn(place, random, { onInvalid: 'skip' });
       const entry = { index: 1, term: 1, data };
       const error = errorOf(() => (method === 'apply' ? fsm.apply(entry) : fsm.applyBatch([entry])));
-      expect(error).toMatchObject({ code: 'ImpureFold', message: expect.stringContaining('Math.random') as string });
+      expect(error).toMatchObject({ code: 'ImpureFold', message: expect.stringContaining('crypto') as string });
       expect([fsm.appliedIndex, fsm.store.head, isGuarded()]).toEqual([0, 0, false]);
       expect(errorOf(() => fsm.apply(entry))).toBe(error);
     }
@@ -163,9 +168,42 @@ describe('a machine without a release', () => {
     },
   );
 
+  it.each(PLACES)("gives the entry's time, and the same random numbers on every machine: %s", (place) => {
+    const readsOfMachine = () => {
+      const reads: number[] = [];
+      const { fsm, data } = impureIn(place, () => reads.push(Date.now(), Math.random()));
+      expect(fsm.apply({ index: 1, term: 1, data }).status).toBe('accepted');
+      return reads;
+    };
+    const reads = readsOfMachine();
+    expect(reads[0]).toBe(PROPOSED_AT);
+    expect(readsOfMachine()).toEqual(reads);
+  });
+
+  it.each(PLACES)('gives an entry of 0.12 the real clock only if that ran in production mode: %s', (place) => {
+    const timeIn = (mode: string) => {
+      const times: number[] = [];
+      const { fsm, data } = impureIn(place, () => times.push(Date.now()), { mode, onError() {} });
+      expect(fsm.apply({ index: 1, term: 1, data: unmarked(data) }).status).toBe('accepted');
+      return times[0];
+    };
+    expect(timeIn('production')).toBeGreaterThan(1e12);
+    expect(timeIn('development')).toBe(PROPOSED_AT);
+  });
+
+  it.each(PLACES)('accepts node:crypto in an entry of 0.12 that ran in development mode: %s', (place) => {
+    const draw = () => process.getBuiltinModule('node:crypto').randomInt(9);
+    const applyTo = (mark: typeof unmarked) => {
+      const { fsm, data } = impureIn(place, draw, { mode: 'development', onError() {} });
+      return fsm.apply({ index: 1, term: 1, data: mark(data) }).status;
+    };
+    expect(applyTo(unmarked)).toBe('accepted');
+    expect(errorOf(() => applyTo((data) => data))).toMatchObject({ code: 'ImpureFold' });
+  });
+
   it('halts at the old entries of a node, too, until a release is active', () => {
     const applyOnNode = (isActive: boolean) => {
-      const release = isActive ? { number: 1, rules: CURRENT_RULES } : undefined;
+      const release = isActive ? { number: 1, rules: { ...CURRENT_RULES, version: 1, mode: 'production' } } : undefined;
       const { fsm, data } = impureIn('handler', random, {}, { release });
       return fsm.apply({ index: 1, term: 1, data }).status;
     };

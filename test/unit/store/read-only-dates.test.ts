@@ -14,7 +14,7 @@ import { queryOn } from '../../../src/entries/query.js';
 import { serve, sessionTables } from '../../../src/entries/server.js';
 import { fileLogs, openStores } from '../../../src/entries/stores.js';
 import { SEGMENT_BATCHES } from '../../../src/log/memory/memory-log.js';
-import { purely } from '../../../src/platform/runtime/purity-guard.js';
+import { guarded } from '../../../src/platform/runtime/purity-guard.js';
 import { expectMutableDates, expectReadOnlyDates } from '../../support/assertions/read-only-dates.js';
 import { idle } from '../../support/async/background-work.js';
 import { testFolder } from '../../support/folders/temporary-folders.js';
@@ -82,7 +82,8 @@ describe('a stored Date', () => {
 
   it('has a constructor that the purity guard covers', () => {
     const due = stored();
-    expect(() => purely('a fold', () => new (due.constructor as DateConstructor)())).toThrow('used new Date()');
+    const batch = { at: 5, random: () => 0 };
+    expect(guarded({ batch }, () => new (due.constructor as DateConstructor)().getTime())).toBe(5);
   });
 
   it('is an instance of a fake Date', () => {

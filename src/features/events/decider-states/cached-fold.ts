@@ -11,6 +11,7 @@ import { cloneStored } from '../../../codecs/values/plain-data.js';
 import type { AnyStreamEvent } from '../../../log/events/event-stream-types.js';
 import { LoggedStream } from '../event-stream.js';
 import { StateStream, type AnyStream } from '../stream-state/state-stream.js';
+import { evolve, initialStateOf } from './evolve.js';
 import type { Entry, Evolver, StateCache } from './state-cache.js';
 import { copyState, type StateCopy } from './state-copy.js';
 
@@ -57,7 +58,7 @@ export interface Readable {
 export function foldEvents(stream: Readable, by: Evolver, initial: unknown, from?: number): unknown {
   let state = initial;
   for (const event of stream.read(from === undefined ? {} : { from }))
-    state = by.evolve(state as never, event as never);
+    state = evolve(by, state, event as AnyStreamEvent);
   return state;
 }
 
@@ -83,7 +84,7 @@ export class CachedFolds {
     // A truncated stream counts as a new one.
     const name = `${id} ${start} ${stream.name}`;
     if (id === undefined || length < ((this.#cache.get(name) as Unkept | undefined)?.retryAt ?? 0))
-      return foldEvents(stream, by, by.initialState());
+      return foldEvents(stream, by, initialStateOf(by));
     let base: KeptState | undefined;
     let copy: StateCopy | undefined;
     for (const { lastOffset, states, prefix } of this.#levels()) {
@@ -122,7 +123,7 @@ export class CachedFolds {
 
 function withoutEvents(by: Evolver, start: number): KeptState {
   const positions = { firstOffset: 1, position: start - 1, offset: 0, storedOffset: undefined };
-  return { state: by.initialState(), twin: by.initialState(), bytes: 0, ...positions };
+  return { state: initialStateOf(by), twin: initialStateOf(by), bytes: 0, ...positions };
 }
 
 /** A state that continues from another, which stays as it is. */
@@ -134,8 +135,8 @@ function advance(kept: KeptState, by: Evolver, events: Iterable<AnyStreamEvent>,
   for (const event of events) {
     const { offset, position } = event;
     if (offset > lastOffset) return;
-    kept.twin = by.evolve(kept.twin as never, cloneStored(event) as never);
-    kept.state = by.evolve(kept.state as never, event as never);
+    kept.twin = evolve(by, kept.twin, cloneStored(event));
+    kept.state = evolve(by, kept.state, event);
     if (kept.offset === 0) kept.firstOffset = offset;
     kept.position = position;
     kept.offset = offset;

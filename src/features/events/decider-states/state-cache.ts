@@ -103,7 +103,7 @@ export class StateCache {
     this.#young.bytes += entry.bytes;
     if (this.#young.bytes < this.#young.checkedBytes + CHECK_BYTES) return;
     this.#young.checkedBytes = this.#young.bytes;
-    // After the transaction: the check may use the clock, which the purity guard would blame on the command.
+    // After the transaction: the check may start a timer, which the purity guard would blame on the command.
     void detached(() => Promise.resolve().then(this.parts.retained.usage.beforeCaching));
   }
 

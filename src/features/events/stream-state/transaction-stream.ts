@@ -2,6 +2,7 @@ import { LazyItems } from '../../../engine/views/lazy-json.js';
 import type { AnyStreamEvent, StreamRange } from '../../../log/events/event-stream-types.js';
 import { MemoirError, show } from '../../../platform/errors.js';
 import { foldEvents, type CachedFolds, type Readable } from '../decider-states/cached-fold.js';
+import { initialStateOf } from '../decider-states/evolve.js';
 import type { Evolver } from '../decider-states/state-cache.js';
 import type { LoggedStream } from '../event-stream.js';
 import { FORGET_STREAM } from './forget-stream.js';
@@ -42,7 +43,7 @@ export class TransactionStream implements AnyStream {
       if (folds !== undefined)
         return folds.stateOf({ stream: stream.#stream, logged: stream.#logged, start: stream.start }, by);
     }
-    return foldEvents(stream, by, by.initialState());
+    return foldEvents(stream, by, initialStateOf(by));
   }
 
   /** Checks that a decider's read skipped no events. Static, so that users do not see it on their stream objects. */

@@ -302,7 +302,7 @@ describe('a state machine', () => {
     ),
     map: command(t.strict({}), (tx) => tx.maps.put({ id: ' a ', by: { y: 1, x: 2 } })),
   };
-  const machine = () => createFsm({ tables, commands, mode: 'development' });
+  const machine = () => createFsm({ tables, commands });
   const entry = (data: Uint8Array) => ({ index: 1, term: 1, data });
 
   it('runs the schema of a command once, when it is encoded', () => {
@@ -317,12 +317,16 @@ describe('a state machine', () => {
     expect(other).toEqual(one);
   });
 
-  it.each([
-    ['Date.now', { id: 'a' }],
-    ['crypto.randomUUID', { at: 1 }],
-  ])('halts when the default of a table uses %s', (name, input) => {
-    const error = errorOf(() => machine().apply(entry(machine().encode('applied', input))));
-    expect(error).toMatchObject({ code: 'ImpureFold', message: expect.stringContaining(name) });
+  it('halts when the default of a table uses crypto.randomUUID', () => {
+    const error = errorOf(() => machine().apply(entry(machine().encode('applied', { at: 1 }))));
+    expect(error).toMatchObject({ code: 'ImpureFold', message: expect.stringContaining('crypto.randomUUID') });
+  });
+
+  it("gives the entry's time to the default of a table, and warns", () => {
+    const errors: unknown[] = [];
+    const fsm = createFsm({ tables, commands, onError: (error) => void errors.push(error) });
+    expect(fsm.apply(entry(fsm.encode('applied', { id: 'a' }, { at: 7 })))).toMatchObject({ value: { at: 7 } });
+    expect(errors).toMatchObject([{ reason: 'ImpureFunction', table: 'stamps' }]);
   });
 
   it('sorts the names of maps in the output of a schema', () => {

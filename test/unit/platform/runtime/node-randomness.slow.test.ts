@@ -18,7 +18,7 @@ const PROGRAM = `
   const calls = [() => randomUUID(), () => randomBytes(1), () => randomInt(9), () => randomFillSync(new Uint8Array(1))];
   for (const call of calls) {
     const commands = { draw: commandOn({})(t.null, () => void call()) };
-    const fsm = createFsm({ events: { Drawn: t.strict({}) }, tables: {}, commands, mode: 'production' });
+    const fsm = createFsm({ events: { Drawn: t.strict({}) }, tables: {}, commands });
     try {
       console.log(fsm.apply({ index: 1, term: 1, data: fsm.encode('draw', null) }).status);
     } catch (error) {

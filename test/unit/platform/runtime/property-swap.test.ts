@@ -10,7 +10,7 @@ describe.each(['allowed', 'forbidden'])('a swap where code generation is %s', (g
       throw new EvalError('forbidden');
     }
     if (generation === 'forbidden') vi.stubGlobal('Function', Forbidden);
-    const swap = swapOf(keys.map((key) => new SwappedProperty(holder, key, { apply: () => 'trapped' })));
+    const swap = swapOf(keys.map((key) => new SwappedProperty(holder, key, () => () => 'trapped')));
     vi.unstubAllGlobals();
     return swap;
   }

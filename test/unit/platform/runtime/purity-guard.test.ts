@@ -6,7 +6,13 @@ import { createStore, decider, projection, table } from '../../../../src/entries
 import { commandOn } from '../../../../src/entries/commands.js';
 import { createFsm } from '../../../../src/entries/fsm.js';
 import { specificationOf } from '../../../../src/entries/testing.js';
-import { purely } from '../../../../src/platform/runtime/purity-guard.js';
+import { platform } from '../../../../src/platform/platform.js';
+import { guarded } from '../../../../src/platform/runtime/purity-guard.js';
+
+const AT = Date.UTC(2001, 1, 3, 4, 5, 6, 789);
+
+const withoutBatch = <A>(name: string, run: () => A): A => guarded({ name }, run);
+const inBatch = <A>(run: () => A, at = AT): A => guarded({ name: 'it', batch: { at, random: () => 0.25 } }, run);
 
 const impureError = (used: string) =>
   expect.objectContaining({ code: 'ImpureFold', message: expect.stringContaining(used) as string });
@@ -30,7 +36,7 @@ function guardedProperties(): unknown[] {
 }
 
 // The first call replaces some getters permanently.
-purely('it', () => undefined);
+withoutBatch('it', () => undefined);
 const before = guardedProperties();
 afterEach(() => expect(guardedProperties()).toEqual(before));
 
@@ -66,9 +72,11 @@ const IMPURE: readonly (readonly [string, () => unknown])[] = [
   ['a promise', async () => Promise.resolve(1)],
 ];
 
-describe('purely', () => {
+describe('a guarded function without a batch', () => {
   it.each(IMPURE)('throws if the function uses %s', (used, use) => {
-    expect(() => purely('it', use)).toThrow(impureError(`it ${used === 'a promise' ? 'returned' : 'used'} ${used}`));
+    expect(() => withoutBatch('it', use)).toThrow(
+      impureError(`it ${used === 'a promise' ? 'returned' : 'used'} ${used}`),
+    );
   });
 
   it.each(IMPURE.slice(0, -1))('throws even if the function catches the error for %s', (used, use) => {
@@ -80,14 +88,20 @@ describe('purely', () => {
       }
       return 1;
     };
-    expect(() => purely('it', catching)).toThrow(impureError(used));
-    expect(() => purely('outer', () => ignoreErrors(() => purely('inner', catching)))).toThrow(
+    expect(() => withoutBatch('it', catching)).toThrow(impureError(used));
+    expect(() => withoutBatch('outer', () => ignoreErrors(() => withoutBatch('inner', catching)))).toThrow(
       impureError('inner used'),
     );
   });
 
+  it('lets a library finish its call of the clock before it fails', () => {
+    const days: string[] = [];
+    expect(() => withoutBatch('it', () => days.push(dayFormat.format()))).toThrow(impureError('format()'));
+    expect(days).toHaveLength(1);
+  });
+
   it('allows dates from given values, and rethrows errors', () => {
-    const times = purely('it', () => {
+    const times = withoutBatch('it', () => {
       const at = new Date(5);
       class Day extends Date {}
       expect(at.constructor).toBe(Date);
@@ -97,19 +111,19 @@ describe('purely', () => {
     expect(times).toEqual([5, 864e5, 2 * 864e5, 3 * 864e5, new Date(5)]);
     expect((times[4] as Date).constructor).toBe(Date);
     const error = new Error('my error');
-    expect(() => purely('it', () => raise(error))).toThrow(error);
+    expect(() => withoutBatch('it', () => raise(error))).toThrow(error);
   });
 
   it('lets references to Date and Math.random that were saved inside it work normally afterwards', () => {
-    const { now, random, later } = purely('it', () => ({ now: Date.now, random: Math.random, later: Date }));
+    const { now, random, later } = withoutBatch('it', () => ({ now: Date.now, random: Math.random, later: Date }));
     expect(now()).toBeGreaterThan(1e12);
     expect(random()).toBeLessThan(1);
     expect(new later().getTime()).toBeGreaterThan(1e12);
-    expect(() => purely('it', () => now())).toThrow(impureError('Date.now'));
+    expect(() => withoutBatch('it', () => now())).toThrow(impureError('Date.now'));
   });
 
   it('allows to format given dates, and to write to the console', () => {
-    const formatted = purely('it', () => [
+    const formatted = withoutBatch('it', () => [
       dayFormat.format(0),
       dayFormat.format(new Date(0)),
       dayFormat.formatToParts(0)[0]!.value,
@@ -120,18 +134,18 @@ describe('purely', () => {
     expect(performance.timeOrigin).toBeGreaterThan(1e12);
     if (!isNode) return;
     const written: string[] = [];
-    purely('it', () => process.stderr.write('', () => written.push('it')));
+    withoutBatch('it', () => process.stderr.write('', () => written.push('it')));
   });
 
   it('works with fake timers', () => {
     vi.useFakeTimers({ now: 7 });
-    expect(purely('it', () => new Date(3).getTime())).toBe(3);
-    expect(() => purely('it', () => Date.now())).toThrow(impureError('Date.now'));
+    expect(withoutBatch('it', () => new Date(3).getTime())).toBe(3);
+    expect(() => withoutBatch('it', () => Date.now())).toThrow(impureError('Date.now'));
     expect(Date.now()).toBe(7);
     vi.useRealTimers();
     const { random } = Math;
     const half = () => 0.5;
-    expect(purely('it', () => (Math.random = half)())).toBe(0.5);
+    expect(withoutBatch('it', () => (Math.random = half)())).toBe(0.5);
     expect(Math.random).toBe(half);
     Math.random = random;
   });
@@ -149,7 +163,7 @@ describe('purely', () => {
         inner: depth === 0 ? fc.constant([]) : fc.array(nested(depth - 1), { maxLength: 2 }),
       });
     const run = ({ throws, uses, inner }: Nest): void => {
-      purely('it', () => {
+      withoutBatch('it', () => {
         for (const one of inner) ignoreErrors(() => run(one));
         if (uses) ignoreErrors(() => Math.random());
         if (throws) throw new Error('my error');
@@ -165,6 +179,108 @@ describe('purely', () => {
       }),
       { numRuns: 50 },
     );
+  });
+});
+
+describe('a guarded function with a batch', () => {
+  it.each<readonly [string, () => unknown, unknown]>([
+    ['Date.now', () => Date.now(), AT],
+    ['new Date()', () => new Date().getTime(), AT],
+    ['Date()', () => Date(), new Date(AT).toString()],
+    ['a subclass of Date', () => new (class Later extends Date {})().getTime(), AT],
+    ['a Date with several arguments', () => new Date(2000, 1, 2).getDate(), 2],
+    ['performance', () => [performance.timeOrigin, performance.now()], [0, AT]],
+    ['format', () => dayFormat.format(), '2/3/2001'],
+    ['formatToParts', () => dayFormat.formatToParts().at(-1)!.value, '2001'],
+    ['Math.random', () => Math.random(), 0.25],
+  ])('gets the values of the batch from %s', (_, read, expected) => {
+    expect(inBatch(read)).toEqual(expected);
+  });
+
+  it.runIf(isNode)("gets the batch's time from the clocks of the process", () => {
+    const seconds = Math.floor(AT / 1000);
+    expect(inBatch(() => [process.hrtime(), process.hrtime([1, 8e8]), process.hrtime.bigint()])).toEqual([
+      [seconds, 789e6],
+      [seconds - 2, 989e6],
+      BigInt(AT) * 1_000_000n,
+    ]);
+    expect(inBatch(() => process.uptime())).toBe(AT / 1000);
+  });
+
+  it.runIf('Temporal' in globalThis)("gets the batch's time from Temporal.Now", () => {
+    const { Now } = Reflect.get(globalThis, 'Temporal') as { Now: Record<string, (zone?: string) => object> };
+    const methods = ['instant', 'zonedDateTimeISO', 'plainDateTimeISO', 'plainDateISO', 'plainTimeISO'];
+    expect(inBatch(() => methods.map((method) => Now[method]!('Asia/Tokyo'))).map(String)).toEqual([
+      '2001-02-03T04:05:06.789Z',
+      '2001-02-03T13:05:06.789+09:00[Asia/Tokyo]',
+      '2001-02-03T13:05:06.789',
+      '2001-02-03',
+      '13:05:06.789',
+    ]);
+    expect(inBatch(() => Now['zonedDateTimeISO']!())).toMatchObject({ timeZoneId: Now['timeZoneId']!() });
+  });
+
+  it('gets whole milliseconds, and 0 for an empty log', () => {
+    expect([1.5, 0, -Infinity].map((at) => inBatch(() => Date.now(), at))).toEqual([1, 0, 0]);
+  });
+
+  it.each(IMPURE.filter(([used]) => /crypto|^set|queue|fetch|timeout|nextTick|promise/.test(used)))(
+    'still throws for %s',
+    (used, use) => expect(() => inBatch(use)).toThrow(impureError(used)),
+  );
+
+  it("gets the batch's time under fake timers, which keep their own", () => {
+    vi.useFakeTimers({ now: 7 });
+    const times = [inBatch(() => [Date.now(), new Date().getTime()]), Date.now(), vi.isFakeTimers()];
+    vi.useRealTimers();
+    expect(times).toEqual([[AT, AT], 7, true]);
+  });
+
+  it('leaves the real clock and randomness to memoir', () => {
+    const start = Date.now();
+    const [now, steady, elapsed] = inBatch(() => [platform.clock(), platform.steadyClock(), platform.elapsed()]);
+    expect([now! >= start, steady! > 1.5e12, elapsed! < 1e9]).toEqual([true, true, true]);
+    expect(inBatch(() => platform.random())).not.toBe(0.25);
+    expect(new Set(inBatch(() => Array.from({ length: 300 }, platform.lineage))).size).toBe(300);
+  });
+
+  it.runIf(isNode)('leaves the real clock and ticks to Node, also without stack traces', () => {
+    const { Console } = process.getBuiltinModule('node:console');
+    const stream = new (process.getBuiltinModule('node:stream').PassThrough)({ encoding: 'utf8' });
+    const output = new Console(stream);
+    const { stackTraceLimit } = Error;
+    output.time('work');
+    Error.stackTraceLimit = 0;
+    try {
+      inBatch(() => output.timeEnd('work'));
+    } finally {
+      Error.stackTraceLimit = stackTraceLimit;
+    }
+    expect(stream.read()).toMatch(/^work: [\d.]+m?s/);
+  });
+});
+
+describe('a watched function', () => {
+  function watch<A>(run: () => A): [A, string[]] {
+    const used: string[] = [];
+    return [guarded({ onUse: (global) => void used.push(global) }, run), used];
+  }
+
+  it('gets the real globals, which are reported', () => {
+    expect(watch(() => [Date.now() > AT, crypto.randomUUID().length])).toEqual([
+      [true, 36],
+      ['Date.now', 'crypto.randomUUID'],
+    ]);
+  });
+
+  it('is treated like its caller', () => {
+    expect(inBatch(() => watch(() => Date.now()))).toEqual([AT, ['Date.now']]);
+    expect(() => inBatch(() => ignoreErrors(() => watch(() => crypto.randomUUID())))).toThrow(impureError('crypto'));
+  });
+
+  it('is not blamed for a guarded function that it calls', () => {
+    expect(watch(() => inBatch(() => Date.now()))).toEqual([AT, []]);
+    expect(watch(() => ignoreErrors(() => inBatch(() => crypto.randomUUID())))).toEqual([undefined, []]);
   });
 });
 
@@ -188,15 +304,12 @@ function storeWith(at: () => number, options: object = {}) {
 }
 
 describe('a store with projections', () => {
-  it('rolls back a transaction whose fold reads the clock, but not in production', () => {
-    const store = storeWith(() => Date.now());
+  it('rolls back a transaction whose fold uses cryptographic randomness', () => {
+    const store = storeWith(() => crypto.randomUUID().length);
     const insert = () => store.transact((tx) => tx.orders.insert({ id: 'o1' }));
     expect(insert).toThrow(expect.objectContaining({ code: 'ImpureFold', projection: 'seen', offset: 1 }) as Error);
-    expect(insert).toThrow('a fold of seen used Date.now');
+    expect(insert).toThrow('a fold of seen used crypto.randomUUID');
     expect([store.head, store.now().orders.size]).toEqual([0, 0]);
-    expect(
-      storeWith(() => Date.now(), { mode: 'production' }).transact((tx) => tx.orders.insert({ id: 'o1' })).offset,
-    ).toBe(1);
   });
 
   it('allows transactions and subscribers to read the clock', () => {
@@ -263,12 +376,11 @@ function machineWith(answer: (input: { ids: string[] }) => unknown, options: obj
 }
 
 describe('a state machine', () => {
-  it('halts at an impure command without applying it, also in production', () => {
-    const { fsm, apply } = machineWith(() => Math.random());
-    expect(() => apply(1)).toThrow(impureError('put, entry 1, used Math.random'));
+  it('halts at an impure command without applying it', () => {
+    const { fsm, apply } = machineWith(() => crypto.randomUUID());
+    expect(() => apply(1)).toThrow(impureError('put, entry 1, used crypto.randomUUID'));
     expect([fsm.appliedIndex, fsm.store.head]).toEqual([0, 0]);
     expect(() => apply(2)).toThrow(impureError('entry 1'));
-    expect(() => machineWith(() => Math.random(), { mode: 'production' }).apply(1)).toThrow(impureError('entry 1'));
   });
 
   it('repeats every nth command, and halts if the results differ', () => {
@@ -279,7 +391,7 @@ describe('a state machine', () => {
     expect(stateful.fsm.appliedIndex).toBe(2);
 
     // Each run gets its own copy of the input.
-    const mutating = machineWith(({ ids }) => ids.pop(), { checkPurity: { every: 1 }, mode: 'production' });
+    const mutating = machineWith(({ ids }) => ids.pop(), { checkPurity: { every: 1 } });
     expect(mutating.apply(1)).toMatchObject({ status: 'accepted', value: 'a' });
     const rejecting = machineWith(() => raise(new Error('no')), { checkPurity: { every: 1 } });
     expect(rejecting.apply(1)).toMatchObject({ status: 'rejected', message: 'no' });

@@ -39,10 +39,10 @@ describe.each([
     return store;
   }
 
-  it('parks only the batches whose fold calls Date.now, and restores Date before reporting errors', async () => {
+  it('parks only the batches whose fold starts a timer, and restores Date before reporting errors', async () => {
     const seen: unknown[] = [];
     const store = await filled(() => seen.push(Date));
-    const impure = paid((cents) => [50, 51, 150].includes(cents) && Date.now());
+    const impure = paid((cents) => [50, 51, 150].includes(cents) && setTimeout(() => {}));
     const built = await store.project(impure, { parkedMax: 3 });
     expect(built.parked.map(({ offset }) => offset)).toEqual([50, 51, 150]);
     expect(built.now().paid.size).toBe(BATCHES - 3);

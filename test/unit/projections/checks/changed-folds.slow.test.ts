@@ -227,7 +227,7 @@ describe('the verification', () => {
     const errors = await run(failing);
     expect(errors).toMatchObject(SKIPPED);
     expect(errors[0]!.message).toMatch(/JSON.* accept all batches.* `keepRows: true`/);
-    expect(await run(revenue(Math.random.bind(Math)), undefined, { mode: 'production' })).toMatchObject(CHANGED);
+    expect(await run(revenue(Math.random.bind(Math)))).toMatchObject(CHANGED);
   });
 
   it('reports a fold that throws for a batch after an erasure', async () => {

@@ -279,7 +279,7 @@ describe('a pipeline stops', () => {
   it.each<[string, Pipe]>([
     ['totals cannot fold the event Paid in batch 1: broken', (input) => keyed(input).pipe(tap(fail))],
     ['the pipeline completed', (input) => keyed(input).pipe(take(2))],
-    ['the pipeline totals used Date.now', (input) => keyed(input).pipe(tap(() => Date.now()))],
+    ['the pipeline totals used crypto.randomUUID', (input) => keyed(input).pipe(tap(() => crypto.randomUUID()))],
     ['the pipeline totals used setInterval', (input) => keyed(input).pipe(delay(1))],
     // @ts-expect-error: a row is not a write
     ['must emit the results of put, remove or scanBy', payments],

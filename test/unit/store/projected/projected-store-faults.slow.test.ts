@@ -135,12 +135,12 @@ describe('a parked batch', () => {
   });
 
   it('is not retried if its fold is impure', async () => {
-    const store = make({ mode: 'development' });
+    const store = make();
     let calls = 0;
     const follower = await store.project(
       totalsBy((id) => {
         calls++;
-        return id === 'o1' ? Date.now() : 1;
+        return id === 'o1' ? crypto.randomUUID().length : 1;
       }),
       { parkedMax: 1 },
     );

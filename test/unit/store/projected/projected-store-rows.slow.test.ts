@@ -94,10 +94,10 @@ describe('a projection built from rows', () => {
   });
 
   it('does not retry impure folds', async () => {
-    const store = make({ mode: 'development' });
+    const store = make();
     fill(store, 1, 3);
     const follower = await store.project(
-      copies((id) => void (id === 'o2' && Math.random())),
+      copies((id) => void (id === 'o2' && crypto.randomUUID())),
       { retry: { times: 3, firstMs: 60_000 }, parkedMax: 10 },
     );
     expect(follower.parked).toMatchObject([{ change: { key: 'o2' }, error: { code: 'ImpureFold' } }]);

@@ -133,7 +133,7 @@ describe('the contract fails if', () => {
 
   it.each<readonly [string, () => number]>([
     ['Date.now', () => Date.now()],
-    ['new Date', () => new Date().getFullYear()],
+    ['new Date', () => new Date().getUTCFullYear()],
     ['getUTCHours', () => new Date().getUTCHours()],
     ['performance.now', () => Math.floor(performance.now() / 1e9)],
     ['performance.timeOrigin', () => Math.floor(performance.timeOrigin / 1e9)],
@@ -141,14 +141,20 @@ describe('the contract fails if', () => {
     ['process.hrtime since', () => process.hrtime([7, 999_999_999])[0]],
     ['process.hrtime.bigint', () => Number(process.hrtime.bigint() / 10n ** 12n)],
     ['process.uptime', () => Math.floor(process.uptime() / 1000)],
-    ['Intl.DateTimeFormat.format', () => Number(new Intl.DateTimeFormat('en', { day: 'numeric' }).format())],
+    [
+      'Intl.DateTimeFormat.format',
+      () => Number(new Intl.DateTimeFormat('en', { day: 'numeric', timeZone: 'UTC' }).format()),
+    ],
     [
       'Intl.DateTimeFormat.formatToParts',
-      () => Number(new Intl.DateTimeFormat('en', { day: 'numeric' }).formatToParts()[0]!.value),
+      () => Number(new Intl.DateTimeFormat('en', { day: 'numeric', timeZone: 'UTC' }).formatToParts()[0]!.value),
     ],
-    ['getHours', () => new Date(0).getHours()],
-  ])('it reads a clock: %s', async (_, fault) => {
-    expect(await failing(only(AT_ANY_TIME, () => create(fault)))).toEqual([AT_ANY_TIME]);
+    ['Math.random', () => Math.floor(Math.random() * 100)],
+  ])('it reads the time zone, but not if it uses only %s', async (_, read) => {
+    expect(await failing(only(AT_ANY_TIME, () => create(read)))).toEqual([]);
+    expect(await failing(only(AT_ANY_TIME, () => create(() => read() + new Date(0).getHours())))).toEqual([
+      AT_ANY_TIME,
+    ]);
   });
 
   // On Windows, a process cannot be given another locale.
@@ -169,10 +175,8 @@ describe('the contract fails if', () => {
     },
   );
 
-  it('it uses Math.random', async () => {
-    expect(await failing(only(AT_ANY_TIME, () => create(() => Math.floor(Math.random() * 100))))).toEqual([
-      AT_ANY_TIME,
-    ]);
+  it('it uses cryptographic randomness', async () => {
+    expect(await failing(only(AT_ANY_TIME, () => create(() => crypto.randomUUID().length)))).toEqual([AT_ANY_TIME]);
   });
 
   it('it iterates over a set outside the store', async () => {
@@ -239,7 +243,7 @@ describe('the contract fails if', () => {
   it('its adapter goes on after a halt', async () => {
     const careless = () =>
       withMethods(
-        create(() => Math.random()),
+        create(() => crypto.randomUUID().length),
         (inner) => ({
           apply(entry) {
             try {
@@ -319,11 +323,11 @@ describe('the contract fails if', () => {
     expect(await failing(checks)).toEqual([IN_OTHER_PROCESS]);
   });
 
-  it('it reads a clock, with the seed and the shrunk log in the message', async () => {
-    const [check] = only(AT_ANY_TIME, () => create(() => Date.now()));
+  it('it is impure, with the seed and the shrunk log in the message', async () => {
+    const [check] = only(AT_ANY_TIME, () => create(() => crypto.randomUUID().length));
     await expect(check!.run()).rejects.toThrow(/seed: 7[\s\S]*Counterexample/);
     const message = await messageOf(check!);
-    expect(message).toContain('used Date.now');
+    expect(message).toContain('used crypto.randomUUID');
     expect(message.match(/"name":"add"/g)?.length).toBeLessThanOrEqual(2);
   });
 });

@@ -2,16 +2,16 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { createStore } from '../../../../../src/entries/index.js';
-import { purely } from '../../../../../src/platform/runtime/purity-guard.js';
+import { guarded } from '../../../../../src/platform/runtime/purity-guard.js';
 import { collectWarnings } from '../../../../support/assertions/warnings.js';
 import { command, servedBank } from '../../../../support/servers/served-bank.js';
 
 /** Sends a command twice. */
-async function run(handler: () => unknown, options: { deterministic?: boolean } = {}, mode = 'development') {
+async function run(handler: () => unknown, options: { deterministic?: boolean } = {}) {
   const { onError, warnings } = collectWarnings();
   const { post } = servedBank(
     { commands: { draw: command(t.null, handler, { allow: true, ...options }) } },
-    { onError, mode },
+    { onError },
   );
   const { body } = await post({ commands: ['1', '2'].map((id) => ({ id, name: 'draw', input: null })) });
   expect(body.outcomes).toMatchObject([{ status: 'accepted' }, { status: 'accepted' }]);
@@ -29,9 +29,8 @@ describe('a served command', () => {
     expect(await run(handler)).toMatchObject([{ reason: 'ImpureCommand', path: 'commands.draw', message }]);
   });
 
-  it('is not reported if it has `deterministic: false`, or in production', async () => {
+  it('is not reported if it has `deterministic: false`', async () => {
     expect(await run(() => Math.random(), { deterministic: false })).toEqual([]);
-    expect(await run(() => Math.random(), {}, 'production')).toEqual([]);
   });
 
   it('is not blamed for the clock that a store reads when it opens a view', async () => {
@@ -45,9 +44,9 @@ describe('a served command', () => {
     expect(await run(() => new Date(0).getTime() < performance.now())).toEqual([]);
   });
 
-  it('is still checked for impurity after a nested `purely` call, and the globals are restored', async () => {
+  it('is still checked for impurity after a nested guarded call, and the globals are restored', async () => {
     const before = Date;
-    expect(await run(() => purely('inner', () => 1) + Date.now())).toHaveLength(1);
+    expect(await run(() => guarded({ name: 'inner' }, () => 1) + Date.now())).toHaveLength(1);
     expect(Date).toBe(before);
   });
 });

@@ -97,7 +97,7 @@ describe('the simulation', () => {
 
   /** Ignores the error that halts an impure machine. */
   function withIgnoredHalts(): Counters {
-    const machine = createCounters(() => Math.random());
+    const machine = createCounters(() => crypto.randomUUID().length);
     const applyBatch: Counters['applyBatch'] = (entries) => {
       try {
         return machine.applyBatch(entries);
@@ -125,12 +125,7 @@ describe('the simulation', () => {
     ['leaders that commit alone', { broken: 'commits alone' }, 5, /a different entry .*seed/],
     ['answers before a sync', { broken: 'answers before it has synced' }, 10, /a different entry .*seed/],
     ['reads from nodes that are not the leader', { staleReads: true }, 3, /^seed \d+: no order explains/],
-    [
-      'random results',
-      { create: () => createCounters(() => (Math.random() < 0.1 ? 1 : 0)) },
-      1,
-      /used Math.random.*seed/,
-    ],
+    ['random results', { create: () => createCounters(() => crypto.randomUUID().length) }, 1, /used crypto.*seed/],
     ['entries applied in another order', { create: withReversedBatches }, 3, /another node .*seed/],
     ['state outside the store', { create: () => createCounters(hiddenCounter()) }, 5, /other node.*seed/],
   ] as readonly (readonly [string, SimulationOptions, number, RegExp])[])(
