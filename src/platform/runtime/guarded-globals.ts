@@ -10,12 +10,12 @@ const ARGUMENTS = 'let it depend only on its arguments';
 export const RANDOMNESS = 'use `tx.random()`, and pass new ids in with the input';
 export const ASYNCHRONOUS = 'it must be synchronous; put asynchronous work into a subscriber';
 
-/** Reports the use of a global that no guarded function may call. @throws `ImpureFold` */
+/** Refuses a global that no batch can replace, or reports it if the function is only watched. @throws `ImpureFold` */
 export function refuse(global: string, instead: string): void {
   const { call } = running;
   if (call === undefined) return;
-  report(call, global);
   if (call.name !== undefined) throw violate(call, global, instead);
+  report(call, global);
 }
 
 /**

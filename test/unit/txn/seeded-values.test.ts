@@ -44,7 +44,7 @@ function filled(projections: readonly ReturnType<typeof folding>[], options: obj
 const rowsOf = (definition: ReturnType<typeof folding>) => [...filled([definition]).store.now().draws.scan()];
 
 it('keeps its numbers, which stored entries depend on', () => {
-  expect(new SeededValues(1, 2, 'draws').random()).toMatchInlineSnapshot();
+  expect(new SeededValues(1, 2, 'draws').random()).toMatchInlineSnapshot(`0.9836005938355492`);
 });
 
 describe.each([
