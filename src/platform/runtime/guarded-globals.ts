@@ -159,11 +159,28 @@ function temporalClocks({ Now, Instant }: TemporalHost): SwappedProperty[] {
   return Object.entries(reads).map(([key, read]) => new SwappedProperty(Now, key, clock('Temporal.Now', read)));
 }
 
+const DATE_AT_LOAD = Date;
+let usualSwap: Swap | undefined;
+let wholeSwap: Swap | undefined;
+
 /**
- * Returns the swap of the globals that are replaced for each guarded call. Wraps the others for good: replacing a
- * getter takes as long as the whole swap, and `Temporal.Now` has five methods.
+ * Returns the swap for a guarded call. Each property in a swap costs each fold time, so the stand-ins of the rarely
+ * used functions stay in place. A replaced `Date` indicates fake timers, which may have replaced those functions too,
+ * and which must find their own ones again after the call.
  */
-export function prepareGlobals(): Swap {
+export function swapOfGlobals(): Swap {
+  if (Date !== DATE_AT_LOAD) return (wholeSwap ??= prepareSwap([...SWAPPED, ...RARELY_USED], []));
+  return (usualSwap ??= prepareSwap(SWAPPED, RARELY_USED));
+}
+
+function prepareSwap(swapped: readonly SwappedProperty[], lasting: readonly SwappedProperty[]): Swap {
+  if (usualSwap === undefined && wholeSwap === undefined) wrapGettersAndTemporal();
+  for (const property of lasting) property.replace();
+  return swapOf(swapped);
+}
+
+/** These stand-ins always stay in place: replacing a getter takes as long as a whole swap. */
+function wrapGettersAndTemporal(): void {
   const temporal = Reflect.get(globalThis, 'Temporal') as TemporalHost | undefined;
   for (const property of temporal === undefined ? [] : temporalClocks(temporal)) property.replace();
   // `performance.now()` gives the batch's time, so the sum of the two is that time as well.
@@ -175,7 +192,6 @@ export function prepareGlobals(): Swap {
   const wrapFormat = formatting('format');
   const getFormat = answering((_, get) => standInFor(get() as HostFunction, wrapFormat));
   wrapGetter(Intl.DateTimeFormat.prototype, 'format', getFormat);
-  return swapOf(PROPERTIES);
 }
 
 function wrapGetter(holder: object | undefined, key: string, wrap: Wrap): void {
@@ -186,28 +202,32 @@ function wrapGetter(holder: object | undefined, key: string, wrap: Wrap): void {
 
 const TIME_ORIGIN_OWNER = ownerOf(Reflect.get(globalThis, 'performance'), 'timeOrigin');
 
-const PROPERTIES: readonly SwappedProperty[] = [
+/** A program may call these in its hot loops, or compare them, so it gets the originals outside the guard. */
+const SWAPPED: readonly SwappedProperty[] = [
   new SwappedProperty(globalThis, 'Date', wrapDate),
   // So that `new date.constructor()` is covered too.
   new SwappedProperty(Date.prototype, 'constructor', wrapDate),
-  new SwappedProperty(Intl.DateTimeFormat.prototype, 'formatToParts', formatting('formatToParts')),
   ...propertyOf(
     'performance.now',
     clock('performance.now', (at) => at),
-  ),
-  ...propertyOf('process.hrtime', wrapHrtime),
-  ...propertyOf(
-    'process.uptime',
-    clock('process.uptime', (at) => at / 1000, true),
   ),
   ...propertyOf(
     'Math.random',
     answering(() => batchFor('Math.random')?.random()),
   ),
-  ...refusedProperties(RANDOMNESS, 'crypto.randomUUID', 'crypto.getRandomValues'),
   ...refusedProperties(ASYNCHRONOUS, 'setTimeout', 'setInterval', 'setImmediate', 'queueMicrotask', 'fetch'),
-  ...refusedProperties(ASYNCHRONOUS, 'AbortSignal.timeout'),
   ...propertyOf('process.nextTick', refusing('process.nextTick', ASYNCHRONOUS, true)),
+];
+
+const RARELY_USED: readonly SwappedProperty[] = [
+  new SwappedProperty(Intl.DateTimeFormat.prototype, 'formatToParts', formatting('formatToParts')),
+  ...propertyOf('process.hrtime', wrapHrtime),
+  ...propertyOf(
+    'process.uptime',
+    clock('process.uptime', (at) => at / 1000, true),
+  ),
+  ...refusedProperties(RANDOMNESS, 'crypto.randomUUID', 'crypto.getRandomValues'),
+  ...refusedProperties(ASYNCHRONOUS, 'AbortSignal.timeout'),
 ];
 
 function refusedProperties(instead: string, ...names: readonly string[]): SwappedProperty[] {
