@@ -35,7 +35,7 @@ function guardedProperties(): unknown[] {
   ];
 }
 
-// The first call replaces some getters permanently.
+// The first call replaces some functions permanently.
 withoutBatch('it', () => undefined);
 const before = guardedProperties();
 afterEach(() => expect(guardedProperties()).toEqual(before));
@@ -234,6 +234,14 @@ describe('a guarded function with a batch', () => {
     const times = [inBatch(() => [Date.now(), new Date().getTime()]), Date.now(), vi.isFakeTimers()];
     vi.useRealTimers();
     expect(times).toEqual([[AT, AT], 7, true]);
+  });
+
+  it.runIf(isNode)('covers a fake hrtime, and puts it back', () => {
+    vi.useFakeTimers({ toFake: ['Date', 'hrtime'] });
+    const fake = process.hrtime;
+    const results = [inBatch(() => process.hrtime()[1]), process.hrtime === fake];
+    vi.useRealTimers();
+    expect(results).toEqual([789e6, true]);
   });
 
   it('leaves the real clock and randomness to memoir', () => {

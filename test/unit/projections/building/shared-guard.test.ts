@@ -61,12 +61,12 @@ describe.each([
 
   it('replaces the globals once for many batches', async () => {
     const store = await filled();
-    const original = Object.getOwnPropertyDescriptor(process, 'uptime')!;
+    const original = Object.getOwnPropertyDescriptor(globalThis, 'fetch')!;
     const clock = vi.spyOn(performance, 'now').mockReturnValue(0);
     let reads = 0;
-    Object.defineProperty(process, 'uptime', { configurable: true, get: () => void reads++ });
+    Object.defineProperty(globalThis, 'fetch', { configurable: true, get: () => void reads++ });
     onTestFinished(() => {
-      Object.defineProperty(process, 'uptime', original);
+      Object.defineProperty(globalThis, 'fetch', original);
       clock.mockRestore();
     });
     await store.project(paid(Number));
