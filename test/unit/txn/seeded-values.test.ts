@@ -49,7 +49,7 @@ it('keeps its numbers, which stored entries depend on', () => {
 
 describe.each([
   ['a fold', folding],
-  ['a pipeline', piping as typeof folding],
+  ['a pipeline', piping],
 ])('the clock and Math.random in %s', (_, define) => {
   it("give the batch's time, and another number for each call", () => {
     const rows = rowsOf(define());
@@ -99,7 +99,8 @@ it('gives each projection its own numbers, and leaves those of tx.random() alone
 it("gives a decider the time of each event, so that a machine's cache does not change the state", async () => {
   const summing = decider({
     initialState: () => Date.now() + Math.random(),
-    evolve: (sum: number, _: { type: 'Drawn'; data: { id: number } }) => sum + Date.now() + Math.random(),
+    evolve: (sum: number, { data }: { type: 'Drawn'; data: { id: number } }) =>
+      sum + data.id + Date.now() + Math.random(),
     decide: (id: number) => ({ type: 'Drawn' as const, data: { id } }),
   });
   const add = commandOn({}, events)(t.number, (tx, id) => [decideOn(tx, 'all', summing, id).state, Math.random()]);
@@ -118,7 +119,7 @@ it('gives the upcast of a store the real clock, and warns', () => {
   const warn = vi.fn<Warn>();
   const upcasts = { 1: { codec: t.null, to: () => Date.now() } };
   const definition = commandOn({})(t.number, () => {}, { version: 2, upcasts });
-  const coder = new CommandInputCoder('stamp', definition as never, { codec: json, rules: CURRENT_RULES, warn });
+  const coder = new CommandInputCoder('stamp', definition, { codec: json, rules: CURRENT_RULES, warn });
   expect(coder.decode(1, coder.encodeOutput(null, 1))).toBeGreaterThan(1e12);
   expect(warn).toHaveBeenCalledWith('ImpureFunction', { path: 'commands.stamp' }, expect.any(Function));
 });

@@ -1,4 +1,4 @@
-// A fold that fails unless the clock stands at its batch's time, and `Math.random` is the same in each run of the batch.
+// A fold that fails unless the clock stands at its batch's time, and `Math.random` is the same in each run.
 import * as t from 'io-ts';
 
 import { projection, table, type Table } from '../../../../src/entries/index.js';

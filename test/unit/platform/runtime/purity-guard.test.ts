@@ -208,7 +208,9 @@ describe('a guarded function with a batch', () => {
   });
 
   it.runIf('Temporal' in globalThis)("gets the batch's time from Temporal.Now", () => {
-    const { Now } = Reflect.get(globalThis, 'Temporal') as { Now: Record<string, (zone?: string) => object> };
+    const { Now } = Reflect.get(globalThis, 'Temporal') as unknown as {
+      Now: Record<string, (zone?: string) => object>;
+    };
     const methods = ['instant', 'zonedDateTimeISO', 'plainDateTimeISO', 'plainDateISO', 'plainTimeISO'];
     expect(inBatch(() => methods.map((method) => Now[method]!('Asia/Tokyo'))).map(String)).toEqual([
       '2001-02-03T04:05:06.789Z',
@@ -247,7 +249,7 @@ describe('a guarded function with a batch', () => {
   it('leaves the real clock and randomness to memoir', () => {
     const start = Date.now();
     const [now, steady, elapsed] = inBatch(() => [platform.clock(), platform.steadyClock(), platform.elapsed()]);
-    expect([now! >= start, steady! > 1.5e12, elapsed! < 1e9]).toEqual([true, true, true]);
+    expect([now >= start, steady > 1.5e12, elapsed < 1e9]).toEqual([true, true, true]);
     expect(inBatch(() => platform.random())).not.toBe(0.25);
     expect(new Set(inBatch(() => Array.from({ length: 300 }, platform.lineage))).size).toBe(300);
   });
