@@ -2,6 +2,8 @@ import {
   checkOptionNames,
   CURRENT_RULES,
   type EventSchemas,
+  guardLevel,
+  type GuardLevel,
   guardNodeRandomness,
   json,
   MemoirError,
@@ -28,7 +30,7 @@ import { CommandGuard } from './command-guard.js';
 import { DefinitionGate } from './definition-gate.js';
 import { EntryApplier, type EntryApplierParts } from './entry-applier.js';
 import type { AnyFsmOptions } from './fsm-options.js';
-import { modeOfOldEntries, withoutMode } from './old-mode.js';
+import { modeOfOldEntries } from './old-mode.js';
 import type { FsmParts } from './replicated-fsm.js';
 import { SETUP_COMMANDS, setupCommands } from './setup.js';
 
@@ -55,16 +57,17 @@ export interface MachinePlan {
 /** @throws `DefinitionInvalid` */
 export function planMachine(options: AnyFsmOptions, hosting?: Hosting): MachinePlan {
   if (hosting === undefined) checkOptions(options);
-  const { effects, skipBackfill, previous, rebuild: _, record: _r, onInvalid: _o, contiguous: _c, ...rest } = options;
+  const { effects, skipBackfill, previous, mode, ...others } = options;
+  const { rebuild: _, record: _r, onInvalid: _o, contiguous: _c, ...rest } = others;
   const isActive = hosting?.release !== undefined;
-  const development = options.mode !== 'production';
-  const unrecorded = { ...checkPreviousOptions(previous), mode: modeOfOldEntries(options.mode) };
+  const unrecorded = { ...checkPreviousOptions(previous), mode: modeOfOldEntries(mode) };
   let now = 0;
   let attached: MachineSetup | undefined;
   const rules = hosting?.release?.rules ?? { ...CURRENT_RULES };
   const isStrict = (): boolean => !isActive && rules.version >= 1;
   if (hosting === undefined) guardNodeRandomness();
-  const guard = new CommandGuard(development, isStrict);
+  const level = (): GuardLevel => guardLevel(rules, isStrict());
+  const guard = new CommandGuard(level);
   const machine: MachineSettings = {
     ...hostingSettings(options, hosting),
     halt: guard.halt.bind(guard),
@@ -77,7 +80,7 @@ export function planMachine(options: AnyFsmOptions, hosting?: Hosting): MachineP
   const storeOptions = {
     idWindow: 1,
     drop: DROP_UNDEFINED,
-    ...withoutMode(rest),
+    ...rest,
     ...(isActive && effects !== undefined && { effects }),
     ...unguardedOnError(options),
     stateHash: options.stateHash ?? true,
@@ -90,11 +93,14 @@ export function planMachine(options: AnyFsmOptions, hosting?: Hosting): MachineP
   return {
     storeOptions,
     setTime,
-    complete: (store, ofNode = {}) => assemble(options, ofNode, { store, setup: attached!, guard, machine, setTime }),
+    complete: (store, ofNode = {}) =>
+      assemble(options, ofNode, { store, setup: attached!, guard, guardLevel: level, machine, setTime }),
   };
 }
 
-type Created = Pick<EntryApplierParts, 'store' | 'setup' | 'guard' | 'setTime'> & { readonly machine: MachineSettings };
+type Created = Pick<EntryApplierParts, 'store' | 'setup' | 'guard' | 'guardLevel' | 'setTime'> & {
+  readonly machine: MachineSettings;
+};
 
 function assemble(options: AnyFsmOptions, ofNode: NodeParts, created: Created): FsmParts {
   const { store, setup, guard, machine, setTime } = created;
@@ -119,7 +125,7 @@ function assemble(options: AnyFsmOptions, ofNode: NodeParts, created: Created): 
     hasSameInputs: isActive,
     givesUser: isActive && machine.rules.version >= 1,
     contiguous: options.contiguous ?? false,
-    isStrict: machine.isStrict!,
+    guardLevel: created.guardLevel,
     purityWatch: setup.purityWatch,
     purityCheckEvery: options.checkPurity?.every ?? 0,
     setTime,
@@ -149,7 +155,7 @@ function hostingSettings(
   };
 }
 
-const OWN_OPTIONS = ['previous', 'onInvalid', 'contiguous', 'skipBackfill', 'mode'];
+const OWN_OPTIONS = ['mode', 'previous', 'onInvalid', 'contiguous', 'skipBackfill'];
 
 /** The options of a store that a state machine lacks, and what to do instead. */
 const REFUSED: Readonly<Record<string, string>> = {

@@ -32,7 +32,7 @@ export interface MachineSettings {
   readonly rebuild?: 'online' | undefined;
   /** True to warn of impure functions of the program. */
   readonly watchesPurity?: boolean;
-  /** True if impure code halts the machine in every mode: it has switched its rules, and no release compares it. */
+  /** True if the purity guard applies in full: the machine has switched its rules, and no release compares it. */
   readonly isStrict?: () => boolean;
   readonly attach: (setup: MachineSetup) => void;
 }

@@ -51,7 +51,7 @@ export function runCommandOf(
   const [lineage, entry] = typeof origin === 'string' ? [origin] : ['', origin];
   const run = () =>
     runInTransaction(tx, { handler }, input, `memoir.timer:${lineage}:${row.serial}:${row.at}`, entry ?? position);
-  // A state machine refuses an impure handler itself.
+  // A state machine guards its handlers itself.
   if (entry === undefined) warnIfImpure(settings.warn, { name, definition }, run);
   else run();
 }

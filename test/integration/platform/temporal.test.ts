@@ -13,15 +13,10 @@ async function run(): Promise<{ outcomes: unknown[]; refusal: string; bare: stri
 
 // Some builds of Node 26 have no Temporal: see src/features/past-states/timeline/time-zone.ts.
 describe.runIf('Temporal' in globalThis)('Temporal.Now', () => {
-  it('gets a warning in a fold and in a command, and changes no outcome', async () => {
-    const { outcomes, warnings } = await run();
-    expect(outcomes).toEqual([true, true, true, true, true]);
-    expect(warnings.filter((one) => one.includes('Temporal')).map((one) => one.split(' used Temporal.Now')[0])).toEqual(
-      ['ImpureFunction: a fold of days', 'ImpureCommand: the command put'],
-    );
-  });
-
-  it('halts createFsm, and a node refuses it in a step', async () => {
-    expect(await run()).toMatchObject({ bare: 'ImpureFold', refusal: 'ImpureFold' });
+  it("works in folds and commands, gets a warning only in a store's command, and is refused in a step", async () => {
+    const { warnings, ...results } = await run();
+    expect(results).toEqual({ outcomes: [true, true, true, true], bare: 'accepted', refusal: 'ImpureFold' });
+    const subjects = warnings.filter((one) => one.includes('Temporal')).map((one) => one.split(' used Temporal')[0]);
+    expect(new Set(subjects)).toEqual(new Set(['ImpureCommand: the command put']));
   });
 });

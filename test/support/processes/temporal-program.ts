@@ -6,7 +6,6 @@ import { createFsm, openNode } from '../../../src/entries/fsm.js';
 import { createStore, projection, table, type MemoirError } from '../../../src/entries/index.js';
 import { serve, sessionTables } from '../../../src/entries/server.js';
 import { localCluster } from '../../../src/entries/testing.js';
-import { purely } from '../../../src/platform/runtime/purity-guard.js';
 
 const { Now } = Reflect.get(globalThis, 'Temporal') as {
   readonly Now: { instant(): { readonly epochMilliseconds: number }; plainDateISO(): { readonly year: number } };
@@ -73,5 +72,5 @@ function runOnBareMachine(): string {
 
 const early = [fold(), await runServed()];
 const { value, refusal } = await runAndMigrate();
-const outcomes = [...early, value, purely('a function', isLate), isLate()];
+const outcomes = [...early, value, isLate()];
 console.log(JSON.stringify({ outcomes, refusal, bare: runOnBareMachine(), warnings: [...new Set(warnings)] }));

@@ -199,16 +199,11 @@ describe('a read through the store in a fold', () => {
   });
 
   it('allows a view that was opened before, another store, and the entries of 0.12', () => {
-    const store: Shop = shop({ projections: [reading(() => before.stock.size)] });
-    const before = store.now();
-    expect(sell(store).changes).toMatchObject([{ after: { id: '1' } }]);
-    // Opening a view reads the clock, which a fold may do in production mode.
     const other = shop();
-    const unguarded = olderRules({ version: 2, mode: 'production' });
-    const reader = shop({ projections: [reading(() => other.now().stock.size)], ...unguarded });
-    expect(sell(reader).changes).toMatchObject([{ after: { id: '1' } }]);
-    const rules = olderRules({ mode: 'production' });
-    const older: Shop = shop({ projections: [reading(() => older.now().stock.size)], ...rules });
+    const store: Shop = shop({ projections: [reading(() => [before.stock.size, other.now().stock.size])] });
+    const before = store.now();
+    expect(sell(store).changes).toMatchObject([{ after: { id: '[1,1]' } }]);
+    const older: Shop = shop({ projections: [reading(() => older.now().stock.size)], ...olderRules({}) });
     expect(sell(older).changes).toMatchObject([{ after: { id: '1' } }]);
   });
 });

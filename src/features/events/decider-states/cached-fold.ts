@@ -12,6 +12,7 @@ import { cloneStored } from '../../../codecs/values/plain-data.js';
 import type { AnyStreamEvent } from '../../../log/events/event-stream-types.js';
 import { LoggedStream } from '../event-stream.js';
 import { StateStream, type AnyStream } from '../stream-state/state-stream.js';
+import { evolve, initialStateOf } from './evolve.js';
 import { Entries, type Entry, type Evolver, type StateCache } from './state-cache.js';
 import { copyState, type StateCopy } from './state-copy.js';
 
@@ -72,7 +73,7 @@ export interface Readable {
 export function foldEvents(stream: Readable, by: Evolver, initial: unknown, from?: number): unknown {
   let state = initial;
   for (const event of stream.read(from === undefined ? {} : { from }))
-    state = by.evolve(state as never, event as never);
+    state = evolve(by, state, event as AnyStreamEvent);
   return state;
 }
 
@@ -99,10 +100,10 @@ export class CachedFolds {
     const length = stream.head - start + 1;
     const bytesMax = cache.stateBytesMax(length, this.#rulesVersion);
     const id = bytesMax === 0 || cache.parts.retained.isErasing ? undefined : cache.idOf(by);
-    if (id === undefined) return foldEvents(stream, by, by.initialState());
+    if (id === undefined) return foldEvents(stream, by, initialStateOf(by));
     const groups = GROUPS.count * id;
     const unkept = cache.get(groups + GROUPS.unkept, name) as Unkept | undefined;
-    if (unkept?.start === start && length < unkept.retryAt) return foldEvents(stream, by, by.initialState());
+    if (unkept?.start === start && length < unkept.retryAt) return foldEvents(stream, by, initialStateOf(by));
     let base: KeptState | undefined;
     let copy: StateCopy | undefined;
     for (const level of this.#levels(groups)) {
@@ -152,8 +153,8 @@ function withoutEvents(by: Evolver, { stream, start }: FoldedStream): KeptState 
     start,
     bytes: 0,
     reverts: 0,
-    state: by.initialState(),
-    twin: by.initialState(),
+    state: initialStateOf(by),
+    twin: initialStateOf(by),
     firstOffset: 1,
     position: start - 1,
     offset: 0,
@@ -170,8 +171,8 @@ function advance(kept: KeptState, by: Evolver, events: Iterable<AnyStreamEvent>,
   for (const event of events) {
     const { offset, position } = event;
     if (offset > lastOffset) return;
-    kept.twin = by.evolve(kept.twin as never, cloneStored(event) as never);
-    kept.state = by.evolve(kept.state as never, event as never);
+    kept.twin = evolve(by, kept.twin, cloneStored(event));
+    kept.state = evolve(by, kept.state, event);
     if (kept.offset === 0) kept.firstOffset = offset;
     kept.position = position;
     kept.offset = offset;

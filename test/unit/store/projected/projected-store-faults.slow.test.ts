@@ -140,7 +140,7 @@ describe('a parked batch', () => {
     const follower = await store.project(
       totalsBy((id) => {
         calls++;
-        return id === 'o1' ? Date.now() : 1;
+        return id === 'o1' ? crypto.randomUUID().length : 1;
       }),
       { parkedMax: 1 },
     );

@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { createStore } from '../../../../../src/entries/index.js';
-import { purely } from '../../../../../src/platform/runtime/purity-guard.js';
+import { guarded } from '../../../../../src/platform/runtime/purity-guard.js';
 import { collectWarnings } from '../../../../support/assertions/warnings.js';
 import { command, servedBank } from '../../../../support/servers/served-bank.js';
 
@@ -44,9 +44,9 @@ describe('a served command', () => {
     expect(await run(() => new Date(0).getTime() < performance.now())).toEqual([]);
   });
 
-  it('is still checked for impurity after a nested `purely` call, and the globals are restored', async () => {
+  it('is still checked for impurity after a nested guarded call, and the globals are restored', async () => {
     const before = Date;
-    expect(await run(() => purely('inner', () => 1) + Date.now())).toHaveLength(1);
+    expect(await run(() => guarded({ name: 'inner' }, () => 1) + Date.now())).toHaveLength(1);
     expect(Date).toBe(before);
   });
 });
