@@ -70,9 +70,10 @@ describe('an update with a patch', () => {
     );
   });
 
+  // Only an old entry in production mode accepts a getter.
   it.each([
-    ['once for undefined and once to store it', {}, 2],
-    ['once in an entry of 0.12', CLEARS, 1],
+    ['once for undefined and once to store it', olderRules({ version: 2, mode: 'production' }), 2],
+    ['once in an entry of 0.12', olderRules({ undefinedInPatch: 'clear', mode: 'production' }), 1],
   ])('writes only own, enumerable fields, and reads each %s', (_, rules, times) => {
     let reads = 0;
     const patch = Object.create(
