@@ -155,7 +155,7 @@ function hostingSettings(
   };
 }
 
-const OWN_OPTIONS = ['mode', 'previous', 'onInvalid', 'contiguous', 'skipBackfill'];
+const OWN_OPTIONS = ['previous', 'onInvalid', 'contiguous', 'skipBackfill', 'mode'];
 
 /** The options of a store that a state machine lacks, and what to do instead. */
 const REFUSED: Readonly<Record<string, string>> = {

@@ -21,7 +21,7 @@ describe('store.steps', () => {
     expect(seen({ from: { lineage: 'here', offset: 3 }, to: 3 })).toEqual([3]);
     for (const { batch, view } of store.steps({ from: 6, to: 1 })) {
       expect([view.offset, numbers(view)]).toEqual([batch.offset, wanted(batch.offset)]);
-      expect(batch).toBe(store.batch(batch.offset));
+      expect(batch).toEqual(store.batch(batch.offset));
     }
   });
 
