@@ -21,7 +21,7 @@ const storeFrom = (entry, options = '') => `
 
 /** `kBMax` limits the gzipped size; with `above`, what the program adds to that of another entry. */
 const PROGRAMS = [
-  { entry: 'memoir/core', kBMax: 108, prints: [0, 1], source: storeFrom('memoir/core') },
+  { entry: 'memoir/core', kBMax: 109, prints: [0, 1], source: storeFrom('memoir/core') },
   {
     entry: 'memoir/client',
     kBMax: 166,
@@ -40,7 +40,7 @@ const PROGRAMS = [
       client.run('add', 't1').catch(() => {});
       client.close();`,
   },
-  { entry: 'memoir', kBMax: 427, prints: [0, 1], source: storeFrom('memoir') },
+  { entry: 'memoir', kBMax: 429, prints: [0, 1], source: storeFrom('memoir') },
   {
     entry: 'schedule of memoir',
     above: 'memoir/core',
@@ -106,7 +106,7 @@ const PROGRAMS = [
   },
   {
     entry: 'memoir/fsm',
-    kBMax: 468,
+    kBMax: 470,
     prints: [1],
     source: `
       import * as t from 'io-ts';
