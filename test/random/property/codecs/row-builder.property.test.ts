@@ -66,9 +66,9 @@ function hasBuilder({ codec }: Program): boolean {
   }
 }
 
-it('gives the same rows, changes and errors with and without generated code', () => {
+it('gives the same rows, changes and errors with and without generated code', async () => {
   let compared = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(programs, (program) => {
       if (!hasBuilder(program)) return;
       compared++;
