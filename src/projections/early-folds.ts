@@ -123,7 +123,9 @@ export class BodyFolds implements EarlyFolds {
     const { definition, label, scope, copiers } = one;
     const context = one.contextOf(tx, this.#body);
     const pipeline = definition.pipeline && this.#takeRun(one);
-    const batchValues = new SeededValues(tx.offset, tx.at, definition.name);
+    // The context refuses to draw a number for a batch that is only provisional.
+    const batchValues =
+      this.#body.isProvisional === true ? context : new SeededValues(tx.offset, tx.at, definition.name);
     return { definition, contextOf: () => context, label, batchValues, scope, pipeline, copiers };
   }
 

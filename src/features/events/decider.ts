@@ -62,8 +62,9 @@ export interface Decided<S, E extends Events> {
  * Defines a decider, with its types inferred. Run it on a store with `decideOn`, and test it without one with
  * `specificationOf` from `memoir/testing`.
  *
- * `evolve`, `decide` and the caller may modify the state that they get. For a stream whose state is cached, the first
- * decision folds the events twice, to find the constants of your program in the state.
+ * `evolve` and the caller may modify the state that they get. What `decide` modifies reaches no later decision, but
+ * shows in the state that `decideOn` returns. For a stream whose state is cached, the first decision folds the events
+ * twice, to find the constants of your program in the state.
  *
  * @param definition `initialState`, `evolve` and `decide`; see {@link Decider}
  * @returns the same object

@@ -82,8 +82,20 @@ function answering(
   };
 }
 
-function refusing(global: string, instead: string, isUsedByNode = false): Wrap {
-  return answering(() => refuse(global, instead), isUsedByNode);
+function refusing(global: string, instead: string): Wrap {
+  return answering(() => refuse(global, instead));
+}
+
+/**
+ * Lets the call through, and fails the guarded call when it ends. A stream sets a flag before it schedules its next
+ * step, so an error here would stop a logger for the whole process, as it does with winston 3.
+ */
+function refusingAtEnd(global: string, isUsedByNode = false): Wrap {
+  return answering(() => {
+    const call = running.call!;
+    if (call.name === undefined) report(call, global);
+    else violate(call, global, ASYNCHRONOUS);
+  }, isUsedByNode);
 }
 
 /** @param read converts the batch's time to the result of the clock */
@@ -114,17 +126,21 @@ function wrapDate(original: HostFunction): HostFunction {
   return inheriting(standIn, original);
 }
 
-const nanosecondsOf = (at: number): bigint => BigInt(at) * 1_000_000n;
+/**
+ * For the clocks that measure durations, the process has begun this many milliseconds before the batch's time. With a
+ * large value, an entry that a fold puts into a cache would never expire. lru-cache 11 takes 0 for no time at all.
+ */
+const UPTIME_MS = 1;
 
 /** Like `process.hrtime`, which subtracts an earlier result if it gets one. */
-function hrtimeOf(at: number, [earlier = [0, 0]]: readonly unknown[]): [number, number] {
+function hrtimeOf(_: number, [earlier = [0, 0]]: readonly unknown[]): [number, number] {
   const [earlierSeconds, earlierNanoseconds] = earlier as [number, number];
-  const seconds = Math.floor(at / 1000);
-  const nanoseconds = (at - seconds * 1000) * 1e6 - earlierNanoseconds;
-  return nanoseconds < 0 ? [seconds - earlierSeconds - 1, nanoseconds + 1e9] : [seconds - earlierSeconds, nanoseconds];
+  const nanoseconds = UPTIME_MS * 1e6 - earlierNanoseconds;
+  return nanoseconds < 0 ? [-1 - earlierSeconds, nanoseconds + 1e9] : [0 - earlierSeconds, nanoseconds];
 }
 
 function wrapHrtime(original: HostFunction): HostFunction {
+  const nanosecondsOf = (): bigint => BigInt(UPTIME_MS * 1e6);
   const standIn = clock('process.hrtime', hrtimeOf, true)(original);
   const { bigint } = original as { readonly bigint?: HostFunction };
   return Object.assign(standIn, bigint && { bigint: clock('process.hrtime.bigint', nanosecondsOf, true)(bigint) });
@@ -183,11 +199,10 @@ function prepareSwap(swapped: readonly SwappedProperty[], lasting: readonly Swap
 function wrapGettersAndTemporal(): void {
   const temporal = Reflect.get(globalThis, 'Temporal') as TemporalHost | undefined;
   for (const property of temporal === undefined ? [] : temporalClocks(temporal)) property.replace();
-  // `performance.now()` gives the batch's time, so the sum of the two is that time as well.
   wrapGetter(
     TIME_ORIGIN_OWNER,
     'timeOrigin',
-    clock('performance.timeOrigin', () => 0),
+    clock('performance.timeOrigin', (at) => at - UPTIME_MS),
   );
   const wrapFormat = formatting('format');
   const getFormat = answering((_, get) => standInFor(get() as HostFunction, wrapFormat));
@@ -209,14 +224,15 @@ const SWAPPED: readonly SwappedProperty[] = [
   new SwappedProperty(Date.prototype, 'constructor', wrapDate),
   ...propertyOf(
     'performance.now',
-    clock('performance.now', (at) => at),
+    clock('performance.now', () => UPTIME_MS),
   ),
   ...propertyOf(
     'Math.random',
     answering(() => batchFor('Math.random')?.random()),
   ),
-  ...refusedProperties(ASYNCHRONOUS, 'setTimeout', 'setInterval', 'setImmediate', 'queueMicrotask', 'fetch'),
-  ...propertyOf('process.nextTick', refusing('process.nextTick', ASYNCHRONOUS, true)),
+  ...refusedProperties(ASYNCHRONOUS, 'setTimeout', 'setInterval', 'fetch'),
+  ...['setImmediate', 'queueMicrotask'].flatMap((name) => propertyOf(name, refusingAtEnd(name))),
+  ...propertyOf('process.nextTick', refusingAtEnd('process.nextTick', true)),
 ];
 
 const RARELY_USED: readonly SwappedProperty[] = [
@@ -224,7 +240,7 @@ const RARELY_USED: readonly SwappedProperty[] = [
   ...propertyOf('process.hrtime', wrapHrtime),
   ...propertyOf(
     'process.uptime',
-    clock('process.uptime', (at) => at / 1000, true),
+    clock('process.uptime', () => UPTIME_MS / 1000, true),
   ),
   ...refusedProperties(RANDOMNESS, 'crypto.randomUUID', 'crypto.getRandomValues'),
   ...refusedProperties(ASYNCHRONOUS, 'AbortSignal.timeout'),

@@ -1,10 +1,11 @@
 import * as t from 'io-ts';
+import { DateTime } from 'luxon';
 import { map } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
 
 import { CURRENT_RULES, json } from '../../../src/core/facade.js';
 import { commandOn } from '../../../src/entries/commands.js';
-import { pipeline, put } from '../../../src/entries/folds.js';
+import { count, groupBy, join, pipeline, put } from '../../../src/entries/folds.js';
 import { createFsm } from '../../../src/entries/fsm.js';
 import { createStore, decideOn, decider, projection, readAt, table } from '../../../src/entries/index.js';
 import { CommandInputCoder } from '../../../src/features/commands/command-input.js';
@@ -55,6 +56,12 @@ describe.each([
     const rows = rowsOf(define());
     expect(rows.map(({ at }) => at)).toEqual([1000, 1000, 2000, 2000, 3000, 3000]);
     expect(new Set(rows.map(({ number }) => number)).size).toBe(6);
+  });
+
+  it('refuses to show transactAsync a number that its batch would not have', async () => {
+    const { store } = filled([define()]);
+    const reading = store.transactAsync((tx) => Promise.resolve([tx.emit('Drawn', { id: 9 }), tx.draws.get(9)]));
+    await expect(reading).rejects.toMatchObject({ cause: { reason: 'ReadAfterWrite' } });
   });
 
   it('are the same in a second run of a batch, and in a check', () => {
@@ -122,4 +129,48 @@ it('gives the upcast of a store the real clock, and warns', () => {
   const coder = new CommandInputCoder('stamp', definition, { codec: json, rules: CURRENT_RULES, warn });
   expect(coder.decode(1, coder.encodeOutput(null, 1))).toBeGreaterThan(1e12);
   expect(warn).toHaveBeenCalledWith('ImpureFunction', { path: 'commands.stamp' }, expect.any(Function));
+});
+
+describe('a function that a ready-made projection calls again in later batches', () => {
+  const Invoice = t.strict({ id: t.number, customer: t.string, due: t.number });
+  type Test = (row: t.TypeOf<typeof Invoice>) => boolean;
+
+  function counting(where: Test) {
+    const of = { invoices: table(Invoice, { primaryKey: 'id' }) };
+    const open = groupBy({ name: 'open', of, where, by: 'customer', measures: { n: count() } });
+    const store = createStore({ tables: of, projections: [open], clock: () => 1000 });
+    store.transact((tx) => tx.invoices.insert({ id: 1, customer: 'ada', due: 2000 }));
+    return store.now().open.get('ada');
+  }
+
+  it.each<readonly [string, Test]>([
+    ['Date.now', ({ due }) => due < Date.now()],
+    ['new Date()', ({ due }) => new Date(due) > new Date()],
+    ['Math.random', () => Math.random() < 0.5],
+  ])('is refused if its result depends on %s', (used, where) => {
+    expect(() => counting(where)).toThrow(`used ${used}: \`where\` must give the same result`);
+  });
+
+  it('may read the clock and discard it, as Luxon does', () => {
+    const isIn1970: Test = ({ due }) => DateTime.fromObject({ year: 1970 }, { zone: 'Asia/Tokyo' }).toMillis() < due;
+    expect(counting(isIn1970)).toEqual({ customer: 'ada', n: 1 });
+  });
+
+  it('is refused in the computed index of a join', () => {
+    const indexes = { late: { by: (row: t.TypeOf<typeof Invoice>) => [row.due < Date.now() ? 'late' : 'open'] } };
+    const invoices = table(Invoice, { primaryKey: 'id', indexes });
+    const states = table(t.strict({ name: t.string }), { primaryKey: 'name' });
+    const pairs = join({
+      name: 'pairs',
+      left: { invoices },
+      right: { states },
+      on: ['late', 'primaryKey'],
+      row: Invoice,
+      primaryKey: 'id',
+      select: (invoice) => invoice,
+    });
+    const store = createStore({ tables: { invoices, states }, projections: [pairs], clock: () => 1000 });
+    const insert = () => store.transact((tx) => tx.invoices.insert({ id: 1, customer: 'ada', due: 2000 }));
+    expect(insert).toThrow('the index late must give the same result');
+  });
 });

@@ -12,7 +12,7 @@ import { cloneStored } from '../../../codecs/values/plain-data.js';
 import type { AnyStreamEvent } from '../../../log/events/event-stream-types.js';
 import { LoggedStream } from '../event-stream.js';
 import { StateStream, type AnyStream } from '../stream-state/state-stream.js';
-import { evolve, initialStateOf } from './evolve.js';
+import { evolve, initialStateOf, isRepeatable } from './evolve.js';
 import { Entries, type Entry, type Evolver, type StateCache } from './state-cache.js';
 import { copyState, type StateCopy } from './state-copy.js';
 
@@ -108,14 +108,16 @@ export class CachedFolds {
     let copy: StateCopy | undefined;
     for (const level of this.#levels(groups)) {
       const { lastOffset, states, group } = level;
-      let kept = states.get(group, name) as KeptState | undefined;
-      if (kept === undefined || kept.offset < (base?.offset ?? 0) || !fits(kept, level, source))
-        kept = base === undefined ? withoutEvents(by, source) : fork(base, copy!);
-      const events = stream.read({ from: kept.position + 1 });
+      const found = states.get(group, name) as KeptState | undefined;
+      const isUsable = found !== undefined && found.offset >= (base?.offset ?? 0) && fits(found, level, source);
       // `evolve` may modify the state and then throw.
       states.delete(group, name);
-      advance(kept, by, events, lastOffset);
-      copy = copyState(kept.state, kept.twin, bytesMax);
+      let kept!: KeptState;
+      const mayKeep = isRepeatable(() => {
+        kept = isUsable ? found : base === undefined ? withoutEvents(by, source) : fork(base, copy!);
+        advance(kept, by, stream.read({ from: kept.position + 1 }), lastOffset);
+      });
+      copy = mayKeep ? copyState(kept.state, kept.twin, bytesMax) : undefined;
       if (copy === undefined) {
         const mark: Unkept = { stream: kept.stream, start, bytes: ENTRY_BYTES + name.length, retryAt: 2 * length };
         cache.set(groups + GROUPS.unkept, mark);

@@ -19,3 +19,19 @@ export function evolve(by: Evolver, state: unknown, event: AnyStreamEvent): unkn
   const batch = new SeededValues(event.position, event.at, 'evolve');
   return guarded({ batch }, () => by.evolve(state as never, event as never));
 }
+
+/**
+ * Runs a fold, and returns false if the decider has used the real clock or randomness, so that its state must not be
+ * kept. A watch around the command still learns of each such use.
+ */
+export function isRepeatable(fold: () => void): boolean {
+  const outer = running.call;
+  let isPure = true;
+  const onUse = (global: string): void => {
+    isPure = false;
+    outer?.onUse?.(global);
+  };
+  if (outer?.batch === undefined) guarded({ onUse }, fold);
+  else fold();
+  return isPure;
+}

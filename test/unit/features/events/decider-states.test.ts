@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import * as z from 'zod';
 
 import { commandOn } from '../../../../src/entries/commands.js';
@@ -366,4 +366,20 @@ describe('copyState', () => {
       '__proto__',
     ]);
   });
+});
+
+it.each([5, 100])('keeps no state that depends on the clock, on a stream of %d events', (length) => {
+  const store = createStore({ events: { Held: z.object({ until: z.number() }) } });
+  const holds = {
+    initialState: () => 0,
+    evolve: (held: number, { data }: { type: 'Held'; data: { until: number } }) =>
+      held + Number(data.until > Date.now()),
+    decide: (_: null) => [],
+  };
+  const held = () => store.transact((tx) => decideOn(tx, 'seats', holds, null)).result.state;
+  using now = vi.spyOn(Date, 'now').mockReturnValue(1000);
+  store.transact((tx) => Array.from({ length }, () => tx.emit('Held', { until: 2000 }, { stream: 'seats' })));
+  const before = [held(), held()];
+  now.mockReturnValue(3000);
+  expect([...before, held()]).toEqual([length, length, 0]);
 });

@@ -189,7 +189,7 @@ describe('a guarded function with a batch', () => {
     ['Date()', () => Date(), new Date(AT).toString()],
     ['a subclass of Date', () => new (class Later extends Date {})().getTime(), AT],
     ['a Date with several arguments', () => new Date(2000, 1, 2).getDate(), 2],
-    ['performance', () => [performance.timeOrigin, performance.now()], [0, AT]],
+    ['performance', () => [performance.timeOrigin, performance.now()], [AT - 1, 1]],
     ['format', () => dayFormat.format(), '2/3/2001'],
     ['formatToParts', () => dayFormat.formatToParts().at(-1)!.value, '2001'],
     ['Math.random', () => Math.random(), 0.25],
@@ -197,14 +197,13 @@ describe('a guarded function with a batch', () => {
     expect(inBatch(read)).toEqual(expected);
   });
 
-  it.runIf(isNode)("gets the batch's time from the clocks of the process", () => {
-    const seconds = Math.floor(AT / 1000);
+  it.runIf(isNode)('sees a process that has begun a millisecond ago, so that what it caches still expires', () => {
     expect(inBatch(() => [process.hrtime(), process.hrtime([1, 8e8]), process.hrtime.bigint()])).toEqual([
-      [seconds, 789e6],
-      [seconds - 2, 989e6],
-      BigInt(AT) * 1_000_000n,
+      [0, 1e6],
+      [-2, 201e6],
+      1_000_000n,
     ]);
-    expect(inBatch(() => process.uptime())).toBe(AT / 1000);
+    expect(inBatch(() => process.uptime())).toBe(0.001);
   });
 
   it.runIf('Temporal' in globalThis)("gets the batch's time from Temporal.Now", () => {
@@ -231,6 +230,17 @@ describe('a guarded function with a batch', () => {
     (used, use) => expect(() => inBatch(use)).toThrow(impureError(used)),
   );
 
+  it.runIf(isNode)('lets a stream schedule its next step before it fails, so that a logger goes on', async () => {
+    const schedulers = [
+      (step: () => void) => process.nextTick(step),
+      (step: () => void) => setImmediate(step),
+      (step: () => void) => queueMicrotask(step),
+    ];
+    const step = vi.fn();
+    for (const schedule of schedulers) expect(() => inBatch(() => schedule(step))).toThrow(impureError('used'));
+    await vi.waitFor(() => expect(step).toHaveBeenCalledTimes(3));
+  });
+
   it("gets the batch's time under fake timers, which keep their own", () => {
     vi.useFakeTimers({ now: 7 });
     const times = [inBatch(() => [Date.now(), new Date().getTime()]), Date.now(), vi.isFakeTimers()];
@@ -243,7 +253,7 @@ describe('a guarded function with a batch', () => {
     const fake = process.hrtime;
     const results = [inBatch(() => process.hrtime()[1]), process.hrtime === fake];
     vi.useRealTimers();
-    expect(results).toEqual([789e6, true]);
+    expect(results).toEqual([1e6, true]);
   });
 
   it('leaves the real clock and randomness to memoir', () => {
