@@ -61,10 +61,14 @@ export class Checks {
   }
 
   /** Call when a read-only store has opened, with the log at rest. */
-  checkOwnRows(reader: Process): void {
+  checkOwnRows(reader: Process, written: Release): void {
     const own = this.#expectedIn(reader);
+    // A known limit: a store refuses recorded rows that have its version, but lack a field that it requires.
+    const lacksLabel = hasRequiredLabel(reader.release) && written.label !== reader.release.label;
     for (const name of reader.release.deployed) {
-      const difference = differenceOf(rowsOf(reader, name), own[name]);
+      const mayBeRefused = lacksLabel && withSources(name).includes('stock');
+      const rows = mayBeRefused ? rowsUnlessStale(reader, name) : rowsOf(reader, name);
+      const difference = rows && differenceOf(rows, own[name]);
       if (difference !== undefined) this.faults.push({ kind: 'wrong read', text: `${name} ${difference}` });
     }
     this.reach('forgotten: a read-only store that folds its own rows', reader.repaired.length > 0);

@@ -140,7 +140,7 @@ export class Life {
     if (release === undefined) return;
     const reader = await this.#open(release, { readOnly: true }, 'recomputed');
     await using _ = reader.store;
-    this.checks.checkOwnRows(reader);
+    this.checks.checkOwnRows(reader, this.#releases.at(-1)!);
   }
 
   async #open(

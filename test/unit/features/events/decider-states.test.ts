@@ -374,7 +374,7 @@ it.each([5, 100])('keeps no state that depends on the clock, on a stream of %d e
     initialState: () => 0,
     evolve: (held: number, { data }: { type: 'Held'; data: { until: number } }) =>
       held + Number(data.until > Date.now()),
-    decide: (_: null) => [],
+    decide: () => [],
   };
   const held = () => store.transact((tx) => decideOn(tx, 'seats', holds, null)).result.state;
   using now = vi.spyOn(Date, 'now').mockReturnValue(1000);
