@@ -55,6 +55,7 @@ export class Life {
     const medium = new BlockMedium();
     const writers = isTruncated ? undefined : random.pick([undefined, undefined, 'one', 'many'] as const);
     const drawn = {
+      stateHash: random.pick([true, false, false]),
       keep: random.bool(0.3) ? 'all' : { batches: 3 },
       retain: isTruncated ? { batches: 10 } : 'all',
     };

@@ -62,6 +62,7 @@ export class Life {
       log: writers
         ? sharedLog(() => Promise.resolve(medium.openErasable()), { name: 'pasts', writers })
         : fileLog({ dir, host: { disk: fastDisk } }),
+      stateHash: random.pick([true, false]),
       onError: (error: MemoirError) => this.#errors.push(error),
     };
     this.trace.push(JSON.stringify({ writers, keep, rebuild: this.#rebuild }));
