@@ -17,7 +17,10 @@ type Needed = EncodingParts & { readonly projectionPast: ProjectionPast };
 
 export type PastStateParts = Needed &
   PastStates &
-  ProjectionParts & { readonly erasures: Pick<Erasures, 'isRunning' | 'whenIdle'> };
+  ProjectionParts & {
+    readonly erasures: Pick<Erasures, 'isRunning' | 'whenIdle'>;
+    readonly verifier: { readonly checkOfReload: Promise<void> | undefined };
+  };
 
 /** Lets a store rebuild states whose row versions have left memory. */
 export function addPastStates(parts: Needed): PastStates {

@@ -1,4 +1,6 @@
 // Who repairs a projection whose rows differ, and what waits for that.
+import { setTimeout as sleep } from 'node:timers/promises';
+
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 
@@ -276,6 +278,18 @@ describe('a read-only store', () => {
     await reloaded;
     await store.waitFor(store.head);
     expect([total(), doubt.mock.calls.length]).toEqual([400, 2]);
+  });
+
+  it('lets readAt wait while it verifies a state that it has loaded anew', async () => {
+    await fill([revenue()]);
+    using start = vi.spyOn(Verifier.prototype, 'start');
+    const { store, total } = await open([revenue()], { readOnly: true });
+    // The verification begins with a pause.
+    using _ = vi.spyOn(platform, 'pause').mockImplementationOnce(() => sleep(200));
+    (start.mock.contexts[0] as Verifier).doubtReloadedRows();
+    await sleep(0);
+    expect(total).toThrow('until the projection');
+    expect(await readAt(store, 3, revenue().read)).toBe(300);
   });
 
   it('does not show rows that only the fold of the writer writes', async () => {
