@@ -19,7 +19,7 @@ export type PastStateParts = Needed &
   PastStates &
   ProjectionParts & {
     readonly erasures: Pick<Erasures, 'isRunning' | 'whenIdle'>;
-    readonly verifier: { readonly checkOfReload: Promise<void> | undefined };
+    readonly verifier: { whenIdle(): Promise<void> };
   };
 
 /** Lets a store rebuild states whose row versions have left memory. */

@@ -45,16 +45,15 @@ export function workAt<A>(parts: PastStateParts, point: Bound, work: PastWork<A>
   );
 }
 
-/** After a restore, a store refuses a projection until it has verified the new rows. A read then begins again. */
+/** A store refuses a projection while it verifies the rows, as after a restore. A read waits, and begins again. */
 function* afterVerifying<A>({ verifier }: PastStateParts, signal: Abort | undefined, read: () => Steps<A>): Steps<A> {
-  const { checkOfReload } = verifier;
   try {
     return yield* read();
   } catch (error) {
     const isUnverified = error instanceof MemoirError && error.reason === 'FoldChanged';
-    if (!isUnverified || checkOfReload === undefined) throw error;
+    if (!isUnverified) throw error;
   }
-  yield unlessAborted(checkOfReload, signal, readAbortedError);
+  yield unlessAborted(verifier.whenIdle(), signal, readAbortedError);
   return yield* read();
 }
 
