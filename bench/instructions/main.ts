@@ -34,11 +34,17 @@ const { values } = parseArgs({
 /** V8 still compiles after 30,000 transactions, because a store begins to encode its history only after a while. */
 const [WARM_UP, COUNTED] = values.smoke ? [1, 10] : [50_000, 20_000];
 
+/** One compilation or collection more or less among the counted transactions would change a count by up to a half. */
+const UNCOUNTED = ['v8::internal::Compiler::CompileOptimized*', 'v8::internal::Heap::CollectGarbage(*'];
+
 /** The mean for one transaction. */
 function instructionsOf(kind: Kind): number {
   const valgrind = ['--tool=callgrind', '--instr-atstart=no', `--callgrind-out-file=${devNull}`];
+  valgrind.push(...UNCOUNTED.map((name) => `--toggle-collect=${name}`), '--collect-atstart=yes');
   // With these flags, V8 compiles and collects on the main thread, and does so at the same points in each run.
   const node = [process.execPath, '--predictable', '--hash-seed=1', '--random-seed=1'];
+  // No full collection begins, whose marking would slow down each write to the heap.
+  node.push('--initial-old-space-size=2048');
   const args = [...valgrind, ...node, DRIVER, kind, String(WARM_UP), String(COUNTED)];
   const { error, status, stderr } = spawnSync('valgrind', args, { encoding: 'utf8' });
   if (error !== undefined) throw new Error('This benchmark needs Valgrind.', { cause: error });
