@@ -157,7 +157,9 @@ describe('a function that a ready-made projection calls again in later batches',
   });
 
   it('is refused in the computed index of a join', () => {
-    const indexes = { late: { by: (row: t.TypeOf<typeof Invoice>) => [row.due < Date.now() ? 'late' : 'open'] } };
+    const indexes = {
+      late: { by: (row: t.TypeOf<typeof Invoice>) => [row.due < Date.now() ? 'late' : 'open'] as const },
+    };
     const invoices = table(Invoice, { primaryKey: 'id', indexes });
     const states = table(t.strict({ name: t.string }), { primaryKey: 'name' });
     const pairs = join({
