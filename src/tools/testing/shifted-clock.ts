@@ -68,12 +68,15 @@ function stopwatches(ahead: InMs): Undo[] {
   if (performance !== undefined) {
     const now = performance.now.bind(performance);
     const { timeOrigin } = performance;
-    // In a handler, the purity guard replaces `now` on the prototype, and makes the prototype's `timeOrigin` 0.
+    // In a handler, the purity guard replaces `now` on the prototype, and changes the prototype's `timeOrigin`.
     const prototype = Object.getPrototypeOf(performance) as object;
-    const isGuarded = (): boolean => Reflect.get(prototype, 'timeOrigin', performance) === 0;
+    const shiftedOrigin = (): number => {
+      const origin = (Reflect.get(prototype, 'timeOrigin', performance) as number | undefined) ?? timeOrigin;
+      return origin === timeOrigin ? origin + ahead() : origin;
+    };
     undoes.push(
       replaced(Object.hasOwn(performance, 'now') ? performance : prototype, 'now', { value: () => now() + ahead() }),
-      replaced(performance, 'timeOrigin', { get: () => (isGuarded() ? 0 : timeOrigin + ahead()) }),
+      replaced(performance, 'timeOrigin', { get: shiftedOrigin }),
     );
   }
   if (process !== undefined) {
