@@ -4,6 +4,7 @@ import { streamIndexOf } from '../features/events/stream-index.js';
 import { isCurrentIn } from '../log/system-catalog/projection-versions.js';
 import { checkProjection } from '../projections/checks/check-projection.js';
 import { skippedProjection } from '../projections/checks/skipped-projections.js';
+import { LogPass } from '../projections/pass/log-pass.js';
 import { forgottenStreams } from '../log/events/forgotten-streams.js';
 import { skippedField, type Skipped } from '../log/history/skipped.js';
 import { assert } from '../platform/assert.js';
@@ -50,14 +51,22 @@ export function checkStore(
 export function checkOwnProjections(parts: FullParts): readonly Skipped[] {
   const { projector, log, metadata, projectionPast } = parts;
   // The first batch records the versions of the projections.
-  if (log.head === 0) return [];
-  return (projector?.definitionsAt(log.head) ?? []).flatMap((definition) => {
-    const { name } = definition;
-    // A store that only reads may have other folds than the one that writes.
-    if (!isCurrentIn(metadata.sequences, definition) || !projectionPast.atHead.isUpToDate(name))
-      return skippedProjection(name, 'Stale', 'whose tables were not written by these folds');
-    return checkProjection(definition, parts) ?? [];
-  });
+  if (log.head === 0 || projector === undefined) return [];
+  const all = projector.definitionsAt(log.head);
+  // A store that only reads may have other folds than the one that writes.
+  const current = all.filter(
+    (one) => isCurrentIn(metadata.sequences, one) && projectionPast.atHead.isUpToDate(one.name),
+  );
+  const pass = new LogPass(parts, current, true);
+  try {
+    return all.flatMap((definition) =>
+      current.includes(definition)
+        ? (checkProjection(definition, parts, parts, pass) ?? [])
+        : skippedProjection(definition.name, 'Stale', 'whose tables were not written by these folds'),
+    );
+  } finally {
+    pass.release();
+  }
 }
 
 /**

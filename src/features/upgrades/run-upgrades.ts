@@ -40,6 +40,8 @@ export async function runUpgrades({
   repeat = (attempt) => attempt(),
 }: UpgradeJob): Promise<void> {
   if (pendingUpgrades(parts).length === 0) return;
+  // A rebuild must fold the log as it is read after the upgrade.
+  parts.verifier.keptPass.release();
   prepare(parts, writer);
   const act = (step: UpgradeStep): Promise<unknown> => repeat(() => Promise.resolve(transact(step, parts, writer)));
   schedule.isPaused = true;

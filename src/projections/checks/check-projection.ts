@@ -9,6 +9,7 @@ import { isFoldError } from '../building/fold-retry.js';
 import { checkedLogOf } from '../building/log-input.js';
 import { upstreamOf } from '../building/projection-versions.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
+import type { LogPass } from '../pass/log-pass.js';
 import type { ProjectionParts } from '../projections-feature.js';
 import { differenceText, type Difference } from '../row-differences.js';
 import { checkOfHead, type Check } from './check-input.js';
@@ -25,9 +26,10 @@ export function checkProjection(
   definition: ProjectionDefinition,
   owner: ProjectionParts,
   source = owner,
+  pass?: LogPass,
 ): Skipped | undefined {
   const { retained, projector } = source;
-  const check = checkOfHead({ definition, owner, source, log: checkedLogOf(retained, SYNC) });
+  const check = checkOfHead({ definition, owner, source, pass, log: checkedLogOf(retained, SYNC) });
   if (definition.from === 'rows') return checkFromRows(check);
   const isReader = upstreamOf(projector?.definitions ?? [], [definition]).length > 0;
   try {

@@ -1,8 +1,8 @@
 import type { Steps } from '../../platform/async/steps.js';
-import type { Upstream } from '../chains/upstream.js';
 import type { LastingRun } from '../definition/pipeline-contract.js';
 import type { Check } from './check-input.js';
 import { reproducesUpstream, type Comparison } from './compare-projection.js';
+import type { Refolded } from './refold.js';
 
 /**
  * Runs a comparison. If the rows of a pipeline are right, the store's transactions continue with the lasting
@@ -10,8 +10,8 @@ import { reproducesUpstream, type Comparison } from './compare-projection.js';
  */
 export function* handingOver<C extends Comparison>(check: Check, compare: (check: Check) => Steps<C>): Steps<C> {
   const { definition, owner, last } = check;
-  const newest: { lasting?: LastingRun | undefined; upstream?: Upstream | undefined } = {};
-  const onSearched = (lasting: LastingRun | undefined, upstream: Upstream | undefined): void => {
+  const newest: { lasting?: LastingRun | undefined; upstream: Refolded['upstream'] } = { upstream: [] };
+  const onSearched = (lasting: LastingRun | undefined, upstream: Refolded['upstream']): void => {
     newest.lasting?.run.unsubscribe();
     Object.assign(newest, { lasting, upstream });
   };
