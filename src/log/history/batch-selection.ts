@@ -9,7 +9,8 @@ export type UpdateFilter = (update: AnyChange) => boolean;
  * others. Such a batch may be partial, so it must not reach a program, a cache or a log unfiltered. A batch without
  * selected changes and events may also lack its `id`, `meta` and `sequences`.
  *
- * A batch with a system sequence, such as that of an erasure, or with an unknown event type, is always whole.
+ * A batch is always whole if one of its sequences is not routine (see `isRoutine`), such as that of an erasure, or if it
+ * has an event of a type that is neither defined nor dropped.
  */
 export interface BatchSelection {
   /** The tables whose changes are needed. Default: all. */
@@ -21,7 +22,7 @@ export interface BatchSelection {
   readonly withoutBefore?: readonly string[] | undefined;
   /** For selected tables of which only a few rows are needed. */
   readonly updateFilters?: ReadonlyMap<string, UpdateFilter> | undefined;
-  /** True if `id`, `meta` and the program's `sequences` are not needed. */
+  /** True if `id`, `meta` and the routine `sequences` are not needed. */
   readonly withoutMeta?: boolean | undefined;
 }
 

@@ -31,10 +31,13 @@
 import { ATTEMPT_PREFIX } from './attempts.js';
 import { ENVIRONMENT_PREFIX } from './environment.js';
 import { MIRROR_PREFIX } from './mirrors.js';
+import { MISSED_PREFIX } from './missed-events.js';
 import { dependencySequences, findingSequences, rebuildsIn } from './projection-dependencies.js';
 import { isProjectionVersion, projectionsIn, projectionStatus, VERSION_PREFIX } from './projection-versions.js';
 import { RESTORE_PREFIX } from './restores.js';
 import { isHashedSequence, isSetting, type BatchSequences, type SequenceEntry, type Sequences } from './sequences.js';
+import { FORGOTTEN_SEQUENCE } from './streams.js';
+import { isCounter } from './timers.js';
 import { UPGRADE_FACT_PREFIX } from './upgrade-facts.js';
 import { isUpgradeProgress } from './upgrade-progress.js';
 
@@ -43,6 +46,14 @@ const OF_RUNNING = [RESTORE_PREFIX, ATTEMPT_PREFIX, MIRROR_PREFIX];
 
 /** The kinds outside the state hash that do not describe a projection. */
 const OTHER_UNHASHED = [UPGRADE_FACT_PREFIX, ENVIRONMENT_PREFIX, ...OF_RUNNING];
+
+/** The kinds other than counters that any number of ordinary transactions can write. */
+const ROUTINE = [ATTEMPT_PREFIX, MISSED_PREFIX, FORGOTTEN_SEQUENCE];
+
+/** True for a sequence that says nothing about how to read the rows and events of its batch, or of other batches. */
+export function isRoutine(name: string): boolean {
+  return isCounter(name) || ROUTINE.some((prefix) => name.startsWith(prefix));
+}
 
 /** True if a batch records the version or a dependency of a projection. */
 export function recordsProjection(sequences: BatchSequences, projection: string): boolean {

@@ -1,13 +1,13 @@
 import { entriesUnder, type BatchSequences, type CatalogWriter, type Sequences } from './sequences.js';
 
-const PREFIX = 'memoir.missed.';
+export const MISSED_PREFIX = 'memoir.missed.';
 const NONE_MISSED = 0;
 
 /** The name of the sequence that marks an effect's missed events of one type. Callers cache it to check each batch. */
-export type MissedKey = `${typeof PREFIX}${string}`;
+export type MissedKey = `${typeof MISSED_PREFIX}${string}`;
 
 export function missedKey(effect: string, typeId: string): MissedKey {
-  return `${PREFIX}${JSON.stringify([effect, typeId])}`;
+  return `${MISSED_PREFIX}${JSON.stringify([effect, typeId])}`;
 }
 
 /** The offset from which deliveries are missing; Infinity if none is. */
@@ -31,6 +31,6 @@ export function hasMissedMark(sequences: BatchSequences, key: MissedKey): boolea
 }
 
 export function effectsWithMissedEvents(sequences: Sequences): readonly string[] {
-  const open = entriesUnder(sequences, PREFIX).filter(([, offset]) => offset !== NONE_MISSED);
+  const open = entriesUnder(sequences, MISSED_PREFIX).filter(([, offset]) => offset !== NONE_MISSED);
   return open.map(([names]) => (JSON.parse(names) as [effect: string])[0]);
 }

@@ -1,7 +1,7 @@
 import { entriesUnder, valueIn, type AnySequences, type CatalogWriter, type Sequences } from './sequences.js';
 
 const STATE_PREFIX = 'memoir.setting.streams.';
-const FORGOTTEN = 'memoir.forgotten-streams';
+export const FORGOTTEN_SEQUENCE = 'memoir.forgotten-streams';
 
 /** The prefixes of the streams that are part of the state. */
 export function streamPrefixesIn(sequences: Sequences): readonly string[] {
@@ -13,11 +13,11 @@ export function recordStreamPrefix(tx: CatalogWriter, prefix: string): void {
 }
 
 export function hasForgottenStream(sequences: AnySequences): boolean {
-  return valueIn(sequences, FORGOTTEN) !== undefined;
+  return valueIn(sequences, FORGOTTEN_SEQUENCE) !== undefined;
 }
 
 export function recordForgottenStream(tx: CatalogWriter): void {
-  tx.recordSequence(FORGOTTEN, tx.offset);
+  tx.recordSequence(FORGOTTEN_SEQUENCE, tx.offset);
 }
 
 /** True for a sequence that makes streams part of the state. */

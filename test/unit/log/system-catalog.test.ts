@@ -8,7 +8,7 @@ import { environmentIn, sequencesToName } from '../../../src/log/system-catalog/
 import { correctionSequences, recordErasureOffset } from '../../../src/log/system-catalog/erasures.js';
 import { fingerprintEntry, fingerprintIn } from '../../../src/log/system-catalog/fingerprints.js';
 import { incompleteRanges, lossSequences, removalRanges } from '../../../src/log/system-catalog/incomplete-ranges.js';
-import { catalogChanges, withoutUnknownProjections } from '../../../src/log/system-catalog/kinds.js';
+import { catalogChanges, isRoutine, withoutUnknownProjections } from '../../../src/log/system-catalog/kinds.js';
 import { limitsIn, replaceLimits } from '../../../src/log/system-catalog/limits.js';
 import {
   effectsWithMissedEvents,
@@ -259,6 +259,11 @@ describe('a cluster', () => {
 });
 
 describe('a log', () => {
+  it('can skip the rows of a batch with the mark of an attempt, but not with that of an erasure or a rebuild', () => {
+    const names = ['memoir.dependency.attempt.mail.0.count', 'memoir.erasure', 'memoir.projection.totals'];
+    expect(names.map(isRoutine)).toEqual([true, false, false]);
+  });
+
   it('stores the name of its environment, and 0 when it is removed', () => {
     const named = expectStored(state(sequencesToName('test', NONE, 2)), {
       'memoir.dependency.environment.since': 2,
