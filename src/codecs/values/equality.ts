@@ -60,6 +60,7 @@ function equalValues(a: unknown, b: unknown, nesting: Nesting): boolean {
 
 function equalObjects(a: object, b: object, nesting: Nesting): boolean {
   if (Array.isArray(a)) return Array.isArray(b) && equalArrays(a, b, nesting);
+  if (isPlainObject(a)) return isPlainObject(b) && !differPlainly(a, b) && equalProperties(a, b, nesting);
   if (isDate(a) || isDate(b)) return isDate(a) && isDate(b) && Object.is(a.getTime(), b.getTime());
   if (a instanceof Uint8Array || b instanceof Uint8Array)
     return a instanceof Uint8Array && b instanceof Uint8Array && equalBytes(a, b);
@@ -67,7 +68,7 @@ function equalObjects(a: object, b: object, nesting: Nesting): boolean {
   if (a instanceof Map) return b instanceof Map && a.size === b.size && equalArrays([...a], [...b], nesting);
   if (a instanceof Set) return b instanceof Set && a.size === b.size && equalArrays([...a], [...b], nesting);
   // Class instances can have hidden state, so two of them are equal only if they are identical.
-  return isPlainObject(a) && isPlainObject(b) && !differPlainly(a, b) && equalProperties(a, b, nesting);
+  return false;
 }
 
 function equalArrays(a: readonly unknown[], b: readonly unknown[], nesting: Nesting): boolean {

@@ -6,6 +6,7 @@ import type { Written } from '../../codecs/standard-schema/standard-types.js';
 import { equalPlain } from '../../codecs/values/equality.js';
 import { cloneData } from '../../codecs/values/plain-data.js';
 import { MemoirError, show } from '../../platform/errors.js';
+import { ONLY_TYPES, type PipelineInput } from './pipeline-input.js';
 import type { RowWrite, SavedTable, ScannedRow } from './pipeline-types.js';
 import { PipelineWrite, targetOf, type WriteTarget } from './saved-table.js';
 
@@ -37,7 +38,8 @@ type NewRow<T> = Written<RowOf<T>, SchemaInputOf<T>>;
 export function ofType<A extends { readonly type: string }, const N extends A['type']>(
   ...types: readonly [N, ...N[]]
 ): OperatorFunction<A, Extract<A, { readonly type: N }>> {
-  return filter((event): event is Extract<A, { readonly type: N }> => types.includes(event.type as N));
+  const keep = filter((event: A): event is Extract<A, { readonly type: N }> => types.includes(event.type as N));
+  return (source) => keep((source as PipelineInput<A>)[ONLY_TYPES]?.(types) ?? source);
 }
 
 /**
