@@ -22,6 +22,7 @@ import { fileLog } from '../../../../src/entries/log-file.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
 import { platform } from '../../../../src/platform/platform.js';
 import { heap } from '../../../../src/platform/runtime/heap.js';
+import { TableComparison } from '../../../../src/projections/building/table-comparison.js';
 import { Verifier } from '../../../../src/projections/checks/verifier.js';
 import { eventually } from '../../../support/async/eventually.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
@@ -106,9 +107,8 @@ describe('a repair', () => {
 
   it('refuses the opening if it fails, and releases the folder', async () => {
     await fill([revenue()]);
-    let calls = 0;
-    const failsLater = revenue((order) => (++calls > 3 ? (JSON.parse('') as number) : gross(order)));
-    await expect(open([failsLater])).rejects.toMatchObject({ code: 'ProjectionFailed' });
+    vi.spyOn(TableComparison.prototype, 'write').mockImplementationOnce(() => JSON.parse(''));
+    await expect(open([revenue(gross)])).rejects.toThrow(SyntaxError);
     expect((await open([revenue()])).total()).toBe(300);
   });
 
