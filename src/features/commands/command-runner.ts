@@ -142,7 +142,9 @@ export class CommandRunner {
         if (work !== undefined) return work.run(tx);
         const entry = entryNow();
         const info = infoOfCall({ ...call, user: { ...call.user } }, tx.at, entry?.index, entry?.term);
-        const run = (): unknown => checkCommand(tx, definition.handler(tx, decode() as never, info));
+        // Decode outside the watch, so that an impure upcast is not blamed on the handler.
+        const decoded = decode() as never;
+        const run = (): unknown => checkCommand(tx, definition.handler(tx, decoded, info));
         return warnIfImpure(warn, { name, definition }, run);
       },
       sync: () => {

@@ -22,16 +22,11 @@ export function evolve(by: Evolver, state: unknown, event: AnyStreamEvent): unkn
 
 /**
  * Runs a fold, and returns false if the decider has used the real clock or randomness, so that its state must not be
- * kept. A watch around the command still learns of each such use.
+ * kept.
  */
 export function isRepeatable(fold: () => void): boolean {
-  const outer = running.call;
   let isPure = true;
-  const onUse = (global: string): void => {
-    isPure = false;
-    outer?.onUse?.(global);
-  };
-  if (outer?.batch === undefined) guarded({ onUse }, fold);
+  if (running.call?.batch === undefined) guarded({ onUse: () => void (isPure = false) }, fold);
   else fold();
   return isPure;
 }

@@ -298,6 +298,20 @@ describe('a watched function', () => {
     expect(() => inBatch(() => ignoreErrors(() => watch(() => crypto.randomUUID())))).toThrow(impureError('crypto'));
   });
 
+  it('reports each use once to every watch around it', () => {
+    const [[[, inner], middle], outer] = watch(() => watch(() => [Math.random(), watch(() => Date.now())[1]] as const));
+    expect({ inner, middle, outer }).toEqual({
+      inner: ['Date.now'],
+      middle: ['Math.random', 'Date.now'],
+      outer: ['Math.random', 'Date.now'],
+    });
+  });
+
+  it('is not blamed for a function that has a batch of its own', () => {
+    const batch = { at: AT, random: () => 0 };
+    expect(watch(() => guarded({ batch }, () => watch(() => Date.now())))).toEqual([[AT, ['Date.now']], []]);
+  });
+
   it('is not blamed for a guarded function that it calls', () => {
     expect(watch(() => inBatch(() => Date.now()))).toEqual([AT, []]);
     expect(watch(() => ignoreErrors(() => inBatch(() => crypto.randomUUID())))).toEqual([undefined, []]);
