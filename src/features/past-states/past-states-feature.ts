@@ -17,10 +17,7 @@ type Needed = EncodingParts & { readonly projectionPast: ProjectionPast };
 
 export type PastStateParts = Needed &
   PastStates &
-  ProjectionParts & {
-    readonly erasures: Pick<Erasures, 'isRunning' | 'whenIdle'>;
-    readonly verifier: { whenIdle(): Promise<void> };
-  };
+  ProjectionParts & { readonly erasures: Pick<Erasures, 'isRunning' | 'whenIdle'> };
 
 /** Lets a store rebuild states whose row versions have left memory. */
 export function addPastStates(parts: Needed): PastStates {

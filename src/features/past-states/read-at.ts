@@ -1,9 +1,8 @@
 import { offsetUntil } from '../../core/read-bounds.js';
 import type { Bound } from '../../log/position.js';
-import { unlessAborted, type Abort } from '../../platform/async/abort.js';
+import type { Abort } from '../../platform/async/abort.js';
 import { inReadScope, type ReadScope } from '../../platform/async/read-scope.js';
 import { settled, type Steps } from '../../platform/async/steps.js';
-import { MemoirError } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import { checkNotLazy } from '../../engine/views/lazy-result.js';
 import type { TrackedView } from '../../engine/views/live/live-queries.js';
@@ -13,7 +12,7 @@ import { pastScope, type AnyQuery } from './partial/state-walk.js';
 import type { PastStateParts } from './past-states-feature.js';
 import { furtherProjections } from './recomputed/further-projections.js';
 import { RecomputedTables } from './recomputed/recomputed-tables.js';
-import { readAbortedError, SlicedRead } from './sliced-read.js';
+import { SlicedRead } from './sliced-read.js';
 
 /**
  * Work on a view of the past. It is aborted by an exception and restarted whenever a part of the state has to be
@@ -40,21 +39,7 @@ export interface PastWorkOptions {
 
 /** Runs work on the state at a point, and loads only what it reads. It also begins again after an erasure. */
 export function workAt<A>(parts: PastStateParts, point: Bound, work: PastWork<A>, options: PastWorkOptions): Steps<A> {
-  return new SlicedRead(parts, options.signal).steps((pacer) =>
-    afterVerifying(parts, options.signal, () => attempt(parts, point, work, options, pacer)),
-  );
-}
-
-/** A store refuses a projection while it verifies the rows, as after a restore. A read waits, and begins again. */
-function* afterVerifying<A>({ verifier }: PastStateParts, signal: Abort | undefined, read: () => Steps<A>): Steps<A> {
-  try {
-    return yield* read();
-  } catch (error) {
-    const isUnverified = error instanceof MemoirError && error.reason === 'FoldChanged';
-    if (!isUnverified) throw error;
-  }
-  yield unlessAborted(verifier.whenIdle(), signal, readAbortedError);
-  return yield* read();
+  return new SlicedRead(parts, options.signal).steps((pacer) => attempt(parts, point, work, options, pacer));
 }
 
 function* attempt<A>(

@@ -33,17 +33,22 @@ export function isPastAsync({ settings, transactions }: TimingParts): boolean {
   return settings.hasAsyncPast && !isReplicated;
 }
 
+interface SlicedReadParts extends StoreParts {
+  /** The full store adds the verifier after some of the features that read the past. */
+  readonly verifier?: { whenIdle(): Promise<void> };
+}
+
 /** Reads the past in time slices, while the store is written to. */
 export class SlicedRead {
   readonly pacer: Pacer;
-  readonly #parts: StoreParts;
+  readonly #parts: SlicedReadParts;
   readonly #signal: Abort | undefined;
   readonly #lineage: string;
   readonly #start: HistoryStamp;
   /** Set if a body has started the read, which may then ask for a batch that is still pending. */
   readonly #earlierCommits: Promise<void> | undefined;
 
-  constructor(parts: StoreParts, signal: Abort | undefined) {
+  constructor(parts: SlicedReadParts, signal: Abort | undefined) {
     if (signal !== undefined && typeof (signal as Partial<Abort> | null)?.aborted !== 'boolean')
       throw new MemoirError('OptionInvalid', `signal must be an AbortSignal, got ${show(signal)}`, { path: 'signal' });
     parts.liveQueries.refuseUntrackedRead();
@@ -57,7 +62,8 @@ export class SlicedRead {
 
   /**
    * Runs work to its end. It begins again after an erasure, so that its result has no erased values, and if it finds
-   * that the log has removed batches that it was going to read.
+   * that the log has removed batches that it was going to read. If the store refuses a projection whose rows it is
+   * verifying, as after a restore, the work waits for the verification and begins again.
    *
    * @throws (rejects) `WaitAborted`; `LineageChanged` if the store is restored to other content
    */
@@ -67,9 +73,10 @@ export class SlicedRead {
 
   /** The work as steps, for a caller that runs them itself. */
   *steps<A>(work: (pacer: Pacer) => Steps<A>): Steps<A> {
-    const { retained, logKind } = this.#parts;
+    const { retained, logKind, verifier } = this.#parts;
     const progress = logKind.progress?.();
     if (this.#earlierCommits !== undefined) yield this.#earlierCommits;
+    let hasAwaitedVerifier = false;
     for (;;) {
       if (progress?.isOutdated === true) yield progress.whenRebuilt(this.#signal);
       this.#check();
@@ -84,7 +91,11 @@ export class SlicedRead {
         // Wait before checking the stamp: an erasure or a restore changes the log before the store learns of it.
         if (error instanceof MemoirError && error.code !== 'WaitAborted') yield logKind.stored?.().whenStable();
         const isOvertaken = isCompacted(error) && retained.archive?.floor !== floor;
-        if (stamp.isValid && !isOvertaken) throw error;
+        if (!stamp.isValid || isOvertaken) continue;
+        // A refusal can outlast the verification, for example if another process must repair the rows.
+        if (!isUnverified(error) || verifier === undefined || hasAwaitedVerifier) throw error;
+        hasAwaitedVerifier = true;
+        yield unlessAborted(verifier.whenIdle(), this.#signal, readAbortedError);
       }
     }
   }
@@ -94,4 +105,8 @@ export class SlicedRead {
     if (this.#signal?.aborted === true) throw readAbortedError();
     if (this.#start.hasDiverged) throw lineageChangedError(log, this.#lineage);
   }
+}
+
+function isUnverified(error: unknown): boolean {
+  return error instanceof MemoirError && error.reason === 'FoldChanged';
 }

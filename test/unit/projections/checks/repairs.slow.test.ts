@@ -14,6 +14,7 @@ import {
   readAt,
   readSnapshot,
   table,
+  timeline,
   type MemoirError,
   type Projection,
 } from '../../../../src/entries/index.js';
@@ -280,16 +281,54 @@ describe('a read-only store', () => {
     expect([total(), doubt.mock.calls.length]).toEqual([400, 2]);
   });
 
-  it('lets readAt wait while it verifies a state that it has loaded anew', async () => {
-    await fill([revenue()]);
-    using start = vi.spyOn(Verifier.prototype, 'start');
-    const { store, total } = await open([revenue()], { readOnly: true });
-    // The verification begins with a pause.
-    using _ = vi.spyOn(platform, 'pause').mockImplementationOnce(() => sleep(200));
-    (start.mock.contexts[0] as Verifier).doubtReloadedRows();
-    await sleep(0);
-    expect(total).toThrow('until the projection');
-    expect(await readAt(store, 3, revenue().read)).toBe(300);
+  describe('while it verifies a reloaded state', () => {
+    async function openVerifying() {
+      await fill([revenue()]);
+      using start = vi.spyOn(Verifier.prototype, 'start');
+      const { store, total } = await open([revenue()], { readOnly: true });
+      // The verification begins with a pause.
+      using _ = vi.spyOn(platform, 'pause').mockImplementationOnce(() => sleep(200));
+      (start.mock.contexts[0] as Verifier).doubtReloadedRows();
+      await sleep(0);
+      expect(total).toThrow('until the projection');
+      return store;
+    }
+
+    it('lets readAt wait', async () => {
+      expect(await readAt(await openVerifying(), 3, revenue().read)).toBe(300);
+    });
+
+    it('lets diff wait', async () => {
+      const store = await openVerifying();
+      expect(await store.diff(0, 3, { tables: ['revenue'] })).toMatchObject([{ table: 'revenue' }]);
+    });
+
+    it('lets history wait', async () => {
+      const store = await openVerifying();
+      expect(await store.history('revenue', 'value')).toHaveLength(3);
+    });
+
+    it('lets firstWhere wait', async () => {
+      const store = await openVerifying();
+      expect(await store.firstWhere((db) => revenue().read(db) === 200)).toMatchObject({ offset: 2 });
+    });
+
+    it('lets a timeline wait halfway, and loses none of its points', async () => {
+      await fill([revenue()]);
+      using start = vi.spyOn(Verifier.prototype, 'start');
+      const { store } = await open([revenue()], { readOnly: true });
+      const values: number[] = [];
+      await timeline(store, revenue().read, { from: 1, to: 3 }).forEach(({ value }) => {
+        if (values.push(value) === 1) (start.mock.contexts[0] as Verifier).doubtReloadedRows();
+      });
+      expect(values).toEqual([100, 200, 300]);
+    });
+
+    it('ends the wait of a read when its signal is aborted', async () => {
+      const store = await openVerifying();
+      const read = store.diff(0, 3, { signal: AbortSignal.timeout(10) });
+      await expect(read).rejects.toMatchObject({ code: 'WaitAborted' });
+    });
   });
 
   it('does not show rows that only the fold of the writer writes', async () => {
