@@ -10,7 +10,7 @@ export type FindTexts = (text: string) => readonly Match[];
 
 const NO_MATCHES: readonly Match[] = [];
 
-/** Above this many texts, a regular expression is slow: 30 µs for a short string with 10,000 texts (Node 20). */
+/** Above this many texts, a regular expression is slow to compile: about half a second for 10,000 texts. */
 const PATTERN_TEXTS_MAX = 1000;
 
 /** V8 refuses a regular expression with a much longer text as too large. */

@@ -49,7 +49,7 @@ describe.runIf(canGenerate)('an update', () => {
     expect(grow().result.b).toHaveLength(100);
   });
 
-  it('sizes a row anew if its callback has replaced it', () => {
+  it('recomputes the size of a row if its callback has replaced it', () => {
     const items = table(z.object({ id: z.number(), text: z.string() }), { primaryKey: 'id' });
     const store = createStore({ tables: { items }, rowBytesMax: 150 });
     store.transact((tx) => tx.items.insert({ id: 1, text: 'a'.repeat(100) }));

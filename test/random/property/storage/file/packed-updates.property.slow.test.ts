@@ -1,5 +1,5 @@
 /**
- * Makes random updates in two folders concurrently, with restarts, snapshots and erasures. Each folder must give back
+ * Makes random updates in two folders concurrently, with restarts, snapshots and erasures. Each folder must return
  * the changes that a store in memory has made for the same transactions, and must hold no erased text. The bytes that a
  * disk has received must never change, because a write can use them for any length of time.
  */
@@ -137,7 +137,7 @@ function dropBasesAtTimes(random: TestRandom): void {
   onTestFinished(() => spy.mockRestore());
 }
 
-describe.each(testSeeds)('a folder gives back the updates that it has packed, seed %i', (seed) => {
+describe.each(testSeeds)('a folder returns the updates that it has packed, seed %i', (seed) => {
   it.each(['large', 'all'])('if it packs %s updates', async (packed) => {
     if (packed === 'all') packAllUpdates();
     dropBasesAtTimes(new TestRandom(seed));
