@@ -24,4 +24,9 @@ export interface Edit {
   readonly to: string;
 }
 
-export const EDITS: readonly Edit[] = [];
+const REMOVE_MODE = 'Remove the option `mode` from `createStore`, `openStore`';
+
+export const EDITS: readonly Edit[] = [
+  { step: REMOVE_MODE, path: 'examples/bank/years.ts', from: ", mode: 'production'", to: '' },
+  { step: REMOVE_MODE, path: 'examples/git-time-machine/tables.ts', from: "    mode: 'production',\n", to: '' },
+];

@@ -1,9 +1,12 @@
 // The single server's starter, created and filled by the previous release, and upgraded by the changelog's steps alone.
+import { join } from 'node:path';
+
 import { expect, it, onTestFinished } from 'vitest';
 
 import { Machine } from '../../../package/cluster/deploys/machine.js';
-import { shell } from '../../../package/cluster/starter/project.js';
+import { edit, shell } from '../../../package/cluster/starter/project.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
+import { fromChangelog } from '../upgrade-steps.js';
 import { createProject, upgradeCopy } from './projects.js';
 
 it('upgrades the single server by a deploy of the previous supervisor, rolls back, and fails no request', async () => {
@@ -14,6 +17,8 @@ it('upgrades the single server by a deploy of the previous supervisor, rolls bac
   const supervisor = machine.supervise('old');
   await supervisor.prints(' serves ');
   await upgradeCopy(machine.pathOf('old'), machine.pathOf('new'));
+  const app = join(machine.pathOf('new'), fromChangelog('server/app.ts'));
+  edit(app, '\n    mode,\n', '\n');
   // The folder has no packed entry yet.
   await shell('DATA_DIR=../data npm run plan -- --require-safe', machine.pathOf('new'));
   for (let i = 0; i < 50; i++) await clients.add();
