@@ -10,6 +10,10 @@ export interface BatchValues {
   random(): number;
 }
 
+/** Stand-ins with which a function runs again, to show whether its result depends on the time or on random numbers. */
+export const LONG_AGO: BatchValues = { at: 0, random: () => 0 };
+export const FAR_AHEAD: BatchValues = { at: /* @__PURE__ */ Date.UTC(9000, 0), random: () => 0.999 };
+
 export interface GuardedCall {
   /** Names the function in errors. Undefined if the guard refuses nothing. */
   readonly name: string | undefined;

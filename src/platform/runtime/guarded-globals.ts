@@ -88,7 +88,8 @@ function refusing(global: string, instead: string): Wrap {
 
 /**
  * Lets the call through, and fails the guarded call when it ends. A stream sets a flag before it schedules its next
- * step, so an error here would stop a logger for the whole process, as it does with winston 3.
+ * step, so an error here would stop a logger for the whole process, as it does with winston 3. lru-cache 11 keeps
+ * its last reading of the clock until a timer clears it, so none of its entries would expire any more.
  */
 function refusingAtEnd(global: string, isUsedByNode = false): Wrap {
   return answering(() => {
@@ -230,8 +231,8 @@ const SWAPPED: readonly SwappedProperty[] = [
     'Math.random',
     answering(() => batchFor('Math.random')?.random()),
   ),
-  ...refusedProperties(ASYNCHRONOUS, 'setTimeout', 'setInterval', 'fetch'),
-  ...['setImmediate', 'queueMicrotask'].flatMap((name) => propertyOf(name, refusingAtEnd(name))),
+  ...refusedProperties(ASYNCHRONOUS, 'setInterval', 'fetch'),
+  ...['setTimeout', 'setImmediate', 'queueMicrotask'].flatMap((name) => propertyOf(name, refusingAtEnd(name))),
   ...propertyOf('process.nextTick', refusingAtEnd('process.nextTick', true)),
 ];
 

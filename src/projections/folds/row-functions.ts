@@ -3,15 +3,10 @@
 // no fault, since libraries do that and discard the value.
 
 import { equalPlain } from '../../codecs/values/equality.js';
-import { running, type BatchValues } from '../../platform/runtime/guarded-call.js';
+import { FAR_AHEAD, LONG_AGO, running, type BatchValues } from '../../platform/runtime/guarded-call.js';
 import { refuse } from '../../platform/runtime/guarded-globals.js';
 import { guarded } from '../../platform/runtime/purity-guard.js';
 import type { Row } from './fold-tables.js';
-
-const EXTREMES: readonly BatchValues[] = [
-  { at: 0, random: () => 0 },
-  { at: Date.UTC(9000, 0), random: () => 0.999 },
-];
 
 /**
  * If the function uses a clock or `Math.random`, it runs again with the extremes of both. Only a result that is the
@@ -19,18 +14,21 @@ const EXTREMES: readonly BatchValues[] = [
  *
  * @param subject names the function in the error `ImpureFold`
  */
-export function independentOfBatch<A>(subject: string, run: (row: Row) => A): (row: Row) => A {
+export function independentOfBatch<R extends readonly Row[], A>(
+  subject: string,
+  run: (...rows: R) => A,
+): (...rows: R) => A {
   const advice = `${subject} must give the same result for a row at any time. Store the state in the row, with a timer`;
-  return (row) => {
-    if (running.call?.batch === undefined) return run(row);
+  return (...rows) => {
+    if (running.call?.batch === undefined) return run(...rows);
     let used: string | undefined;
-    const result = guarded({ onUse: (global) => void (used = global) }, () => run(row));
+    const result = guarded({ onUse: (global) => void (used = global) }, () => run(...rows));
     const differs = (batch: BatchValues): boolean =>
       !equalPlain(
         result,
-        guarded({ batch }, () => run(row)),
+        guarded({ batch }, () => run(...rows)),
       );
-    if (used !== undefined && EXTREMES.some(differs)) refuse(used, advice);
+    if (used !== undefined && [LONG_AGO, FAR_AHEAD].some(differs)) refuse(used, advice);
     return result;
   };
 }

@@ -7,12 +7,13 @@
 // - Only `evolve` sees a kept state. `decide` and the caller get a copy.
 // - A state is kept no longer than its newest event is certain: see `Level`.
 
+import { equalPlain } from '../../../codecs/values/equality.js';
 import { ownText } from '../../../codecs/values/own-text.js';
 import { cloneStored } from '../../../codecs/values/plain-data.js';
 import type { AnyStreamEvent } from '../../../log/events/event-stream-types.js';
 import { LoggedStream } from '../event-stream.js';
 import { StateStream, type AnyStream } from '../stream-state/state-stream.js';
-import { evolve, initialStateOf, isRepeatable } from './evolve.js';
+import { asTwin, evolve, initialStateOf, usesGlobals } from './evolve.js';
 import { Entries, type Entry, type Evolver, type StateCache } from './state-cache.js';
 import { copyState, type StateCopy } from './state-copy.js';
 
@@ -113,10 +114,11 @@ export class CachedFolds {
       // `evolve` may modify the state and then throw.
       states.delete(group, name);
       let kept!: KeptState;
-      const mayKeep = isRepeatable(() => {
+      const isSuspect = usesGlobals(() => {
         kept = isUsable ? found : base === undefined ? withoutEvents(by, source) : fork(base, copy!);
         advance(kept, by, stream.read({ from: kept.position + 1 }), lastOffset);
       });
+      const mayKeep = !isSuspect || equalPlain(kept.state, kept.twin);
       copy = mayKeep ? copyState(kept.state, kept.twin, bytesMax) : undefined;
       if (copy === undefined) {
         const mark: Unkept = { stream: kept.stream, start, bytes: ENTRY_BYTES + name.length, retryAt: 2 * length };
@@ -156,7 +158,7 @@ function withoutEvents(by: Evolver, { stream, start }: FoldedStream): KeptState 
     bytes: 0,
     reverts: 0,
     state: initialStateOf(by),
-    twin: initialStateOf(by),
+    twin: asTwin(() => initialStateOf(by)),
     firstOffset: 1,
     position: start - 1,
     offset: 0,
@@ -173,7 +175,7 @@ function advance(kept: KeptState, by: Evolver, events: Iterable<AnyStreamEvent>,
   for (const event of events) {
     const { offset, position } = event;
     if (offset > lastOffset) return;
-    kept.twin = evolve(by, kept.twin, cloneStored(event));
+    kept.twin = asTwin(() => evolve(by, kept.twin, cloneStored(event)));
     kept.state = evolve(by, kept.state, event);
     if (kept.offset === 0) kept.firstOffset = offset;
     kept.position = position;

@@ -1,3 +1,4 @@
+import { DateTime } from 'luxon';
 import { describe, expect, it, vi } from 'vitest';
 import * as z from 'zod';
 
@@ -382,4 +383,34 @@ it.each([5, 100])('keeps no state that depends on the clock, on a stream of %d e
   const before = [held(), held()];
   now.mockReturnValue(3000);
   expect([...before, held()]).toEqual([length, length, 0]);
+});
+
+it('keeps a state if a library reads the clock and discards it', () => {
+  const store = createStore({ events: { Booked: z.object({ day: z.string() }) } });
+  const evolve = vi.fn((_: number, { data }: { type: 'Booked'; data: { day: string } }) =>
+    DateTime.fromISO(data.day, { zone: 'UTC' }).toMillis(),
+  );
+  const room = { initialState: () => 0, evolve, decide: () => [] };
+  const lastDay = () => store.transact((tx) => decideOn(tx, 'room', room, null)).result.state;
+  store.transact((tx) =>
+    Array.from({ length: 20 }, () => tx.emit('Booked', { day: '2026-03-01' }, { stream: 'room' })),
+  );
+  lastDay();
+  evolve.mockClear();
+  expect([lastDay(), evolve.mock.calls.length]).toEqual([Date.UTC(2026, 2, 1), 0]);
+});
+
+it('decides with an evolve that would throw at a later time', () => {
+  const store = createStore({ events: { Held: z.object({ until: z.number() }) } });
+  const holds = {
+    initialState: () => 0,
+    evolve(held: number, { data }: { type: 'Held'; data: { until: number } }) {
+      if (data.until < Date.now()) throw new Error('expired');
+      return held + 1;
+    },
+    decide: () => [],
+  };
+  const until = Date.now() + 3_600_000;
+  store.transact((tx) => Array.from({ length: 5 }, () => tx.emit('Held', { until }, { stream: 'seats' })));
+  expect(store.transact((tx) => decideOn(tx, 'seats', holds, null)).result.state).toBe(5);
 });

@@ -443,3 +443,9 @@ function ignoreErrors(act: () => unknown): void {
 function raise(error: Error): never {
   throw error;
 }
+
+it('runs the timer of a refused function, since a library may rely on it', async () => {
+  const { promise, resolve } = Promise.withResolvers<string>();
+  expect(() => guarded({ name: 'a fold' }, () => void setTimeout(resolve, 0, 'fired'))).toThrow(/used setTimeout/);
+  expect(await promise).toBe('fired');
+});
