@@ -12,6 +12,7 @@ import { clusterRebuilds, rebuilds } from '../rebuilds/group.js';
 import { recomputing } from '../recomputing/group.js';
 import { replay } from '../replay/group.js';
 import { restart } from '../restart/group.js';
+import { scheduler } from '../scheduler/group.js';
 import { snapshots } from '../snapshots/group.js';
 import { standby } from '../standby/group.js';
 import { streams } from '../streams/group.js';
@@ -23,6 +24,7 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   snapshots,
   restart,
   replay,
+  scheduler,
   memdb,
   commits,
   deciders,

@@ -8,6 +8,10 @@ export interface Statement {
   get(...values: unknown[]): unknown;
   all(...values: unknown[]): unknown[];
   iterate(...values: unknown[]): IterableIterator<unknown>;
+  /** Makes it return each row as a list. */
+  raw(): Statement;
+  /** Makes it return only the first column. */
+  pluck(): Statement;
 }
 
 export interface Database {
