@@ -4,6 +4,7 @@ import { ByteReader, int32At } from '../../../codecs/bytes/byte-reader.js';
 import { ByteWriter, LONG_BYTES_MAX } from '../../../codecs/bytes/byte-writer.js';
 import { crc32c } from '../../../codecs/bytes/crc32c.js';
 import { ValueError } from '../../../codecs/bytes/value-error.js';
+import { DIGEST_BYTES } from '../../../log/format/digest.js';
 import {
   beginFrame,
   BODY_AT,
@@ -106,8 +107,11 @@ export class UpdateRestorer {
         const hint = isPatch ? from.long() : 0;
         const rows = needed?.[table] ?? 'all';
         to.long(table);
-        if (rows === 'none' || (rows !== 'all' && hint !== 0 && hint !== rows)) skipRows(from, isPatch, to);
-        else if (isPatch) {
+        if (rows === 'none' || (rows !== 'all' && hint !== 0 && hint !== rows)) {
+          skipRows(from, isPatch);
+          to.long(0);
+          to.long(0);
+        } else if (isPatch) {
           const distance = from.long();
           const position = distance + (distance < 0 ? framePosition : this.#headerSize);
           const size = from.long();
@@ -162,7 +166,23 @@ function writeRows(after: Uint8Array, start: number, end: number, from: ByteRead
   appendRange(after, start, end, to);
 }
 
-function skipRows(from: ByteReader, isPatch: boolean, to: ByteWriter): void {
+/** See `SkipPacked`. The fields of each item are listed in `packed-schema.ts`. */
+export function skipPacked(from: ByteReader, branch: number): void {
+  if (branch === BRANCHES.head) {
+    from.at += DIGEST_BYTES;
+    from.long();
+  } else {
+    const isPatch = branch === BRANCHES.patch;
+    if (isPatch) {
+      from.long();
+      from.long();
+    }
+    skipRows(from, isPatch);
+  }
+  from.long();
+}
+
+function skipRows(from: ByteReader, isPatch: boolean): void {
   if (isPatch) {
     from.long();
     from.long();
@@ -170,6 +190,4 @@ function skipRows(from: ByteReader, isPatch: boolean, to: ByteWriter): void {
     skipEdits(from);
   } else skipCounted(from);
   skipEdits(from);
-  to.long(0);
-  to.long(0);
 }
