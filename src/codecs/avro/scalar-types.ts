@@ -1,7 +1,7 @@
 import { LONG_BYTES_MAX } from '../bytes/byte-writer.js';
 import { ValueError } from '../bytes/value-error.js';
 import { toSmallInteger } from '../values/plain-data.js';
-import { plainToJson, plainFromJson } from '../values/plain-json.js';
+import { plainToJson, parsePlain } from '../values/plain-json.js';
 import { truncated, types, type Tap } from './avsc-internals.js';
 import { readShortText } from './short-text.js';
 
@@ -46,7 +46,7 @@ export class PlainType extends types.StringType {
     const from = tap.pos;
     const text = readText(tap);
     try {
-      return plainFromJson(JSON.parse(text));
+      return parsePlain(text);
     } catch (error) {
       if (error instanceof ValueError) throw error;
       throw new ValueError('Damaged', `has data that is not JSON at byte ${from}`);
