@@ -42,9 +42,15 @@ export function maySkipChanges(tx: FoldTables): boolean {
   return (Reflect.get(tx, RULES_VERSION) as number) >= 1;
 }
 
+/** By prefix. Folds call `columns` for each row, and V8 has to look up each newly built name. */
+const columnNames = new Map<string, string[]>();
+
 /** Numbers fields as `left0`, `left1` and so on, so that their names cannot clash with other columns. */
 export function columns<A>(prefix: string, fields: readonly string[], valueOf: (field: string, i: number) => A) {
-  return Object.fromEntries(fields.map((field, i) => [`${prefix}${i}`, valueOf(field, i)]));
+  const names = columnNames.getOrInsertComputed(prefix, () => []);
+  const row: Record<string, A> = {};
+  for (let i = 0; i < fields.length; i++) row[(names[i] ??= `${prefix}${i}`)] = valueOf(fields[i]!, i);
+  return row;
 }
 
 /** A count or a sum in a row of state. It is 0 if the row or the column is absent. */
