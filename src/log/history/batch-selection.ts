@@ -9,8 +9,8 @@ export type UpdateFilter = (update: AnyChange) => boolean;
  * others. Such a batch may be partial, so it must not reach a program, a cache or a log unfiltered. A batch without
  * selected changes and events may also lack its `id`, `meta` and `sequences`.
  *
- * A batch is always whole if one of its sequences is not routine (see `isRoutine`), such as that of an erasure, or if it
- * has an event of a type that is neither defined nor dropped.
+ * A batch is always whole if one of its sequences is not routine (see `isRoutine`), such as that of an erasure, or if
+ * it has an event of a type that is neither defined nor dropped.
  */
 export interface BatchSelection {
   /** The tables whose changes are needed. Default: all. */

@@ -26,7 +26,7 @@ const mails = effects({ name: 'mails', events, on: { Paid: () => {} } });
 /** A small change of a long row, which a folder stores as a packed update. */
 function pay(tx: Tx, n: number): void {
   tx['a']!.put({ id: 'row', text: `${LONG}${n}` });
-  tx.emit('Paid', { n });
+  tx.emit('Paid', { n }, {});
 }
 
 const paying =
