@@ -6,13 +6,15 @@ import { FULL } from '../restart/cases.js';
 import type { Summary } from './published.js';
 
 /** The groups that the README's table draws on. */
-export const HEADLINE_GROUPS = ['memdb', 'commits', 'tpcc', 'replay', 'restart', 'fsm', 'raft'] as const;
+export const HEADLINE_GROUPS = ['memdb', 'commits', 'tpcc', 'scheduler', 'restart', 'fsm', 'raft'] as const;
 
 const PEERS = [MEMOIR, SQLITE, MEMDB, 'etcd'];
 const TPCC_PEERS: Readonly<Record<string, string>> = {
   [MEMOIR]: 'memoir',
   [SQLITE]: 'sqlite',
 };
+
+const SCHEDULER_PARTS: Readonly<Record<string, string>> = { [MEMOIR]: 'rebuild', [SQLITE]: 'sqlite' };
 
 const micros = (ns: number) => rough(ns / 1000, ' µs');
 const rate = (perSecond: number) => rough(perSecond, '/s');
@@ -33,8 +35,8 @@ export function headline(groups: Summary['groups']): string {
       row('derived from TPC-C (unaudited), synced, 32 in flight', (peer) => rate(tpcc('rate32', peer))),
       row('its resident memory', (peer) => mebibytes(tpcc('rss', peer))),
       row('its stored bytes per transaction', (peer) => rough(tpcc('bytes', peer))),
-      row("replay a shop's transactions into a projection", (peer) =>
-        rate(of('replay').median('perSecond', { part: 'folder', isPipeline: false, peer })),
+      row("rebuild a job scheduler's five projections, events", (peer) =>
+        rate(of('scheduler').median('perSecond', { part: SCHEDULER_PARTS[peer] ?? peer })),
       ),
       row(`open ${count(FULL.rows)} rows after a kill`, (peer) =>
         duration(of('restart').median('ms', { part: 'killed', peer })),
