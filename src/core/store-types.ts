@@ -269,7 +269,8 @@ export interface WriteMethods<S extends Tables, E extends Events> {
    * A stored log records the offset in the background, so that the batches stay deleted after a restart. It keeps the
    * bytes of those after its second newest snapshot, in case the newest is damaged. To move both snapshots past the
    * offset, commit a transaction and call `saveSnapshot()`, twice. A folder deletes only whole files. While a
-   * projection awaits a build that needs the oldest batches, they stay until a later snapshot.
+   * projection awaits a verification or a build that needs the oldest batches, the call takes effect only when that
+   * has succeeded, and not at all if the store closes first.
    *
    * @param before at most `head + 1`, which removes all history
    * @throws `OffsetInFuture` for a larger number, such as a time; `OffsetInvalid`, `LineageChanged`

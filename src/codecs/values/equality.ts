@@ -81,8 +81,11 @@ function equalArrays(a: readonly unknown[], b: readonly unknown[], nesting: Nest
 
 /** Compares what `differPlainly` leaves out: the names, and the values that are objects. */
 function equalProperties(a: Fields, b: Fields, nesting: Nesting): boolean {
-  if (Object.keys(a).length !== Object.keys(b).length) return false;
-  for (const name in a) {
+  const names = Object.keys(a);
+  if (names.length !== Object.keys(b).length) return false;
+  // With `for…in`, V8 discards the compiled function again and again at `b[name]` (seen on Node 26 with `--trace-deopt`).
+  for (let i = 0; i < names.length; i++) {
+    const name = names[i]!;
     const x = a[name];
     if (x === undefined && !Object.hasOwn(b, name)) return false;
     if (typeof x === 'object' && x !== b[name] && !(Object.hasOwn(b, name) && equalValues(x, b[name], nesting)))

@@ -70,6 +70,16 @@ export function inputTablesOf(group: readonly ProjectionDefinition[]): readonly 
   return sources.filter((name) => !group.some(({ tables }) => tables.has(name)));
 }
 
+/** True for a projection from rows that stands between two with `from: 'retained'`, and so starts where they do. */
+export function linksRetained(
+  all: readonly ProjectionDefinition[],
+  rebuilt: ProjectionDefinition,
+  reader: ProjectionDefinition,
+): boolean {
+  if (reader.from !== 'rows' || !rebuilt.mayStartAtSnapshot) return false;
+  return withReaders(all, (one) => one === reader).some(({ mayStartAtSnapshot }) => mayStartAtSnapshot);
+}
+
 /** For state machines: the readers that folding the changes of `rebuilt` would not correct. */
 export function readersToRebuild(
   all: readonly ProjectionDefinition[],
