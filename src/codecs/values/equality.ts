@@ -83,7 +83,7 @@ function equalArrays(a: readonly unknown[], b: readonly unknown[], nesting: Nest
 function equalProperties(a: Fields, b: Fields, nesting: Nesting): boolean {
   const names = Object.keys(a);
   if (names.length !== Object.keys(b).length) return false;
-  // With `for…in`, V8 discards the compiled function again and again at `b[name]` (seen on Node 26 with `--trace-deopt`).
+  // With `for…in`, V8 keeps deoptimizing this function at `b[name]` (seen on Node 26 with `--trace-deopt`).
   for (let i = 0; i < names.length; i++) {
     const name = names[i]!;
     const x = a[name];

@@ -108,8 +108,8 @@ export class LogPass {
 }
 
 /**
- * The wanted projections that need the log, with those that they read and those that a rebuild would include. Ready-made
- * readers are left out, because it is cheaper to build them from the final rows.
+ * The wanted projections that need the log, with those that they read and those that a rebuild would include.
+ * Ready-made readers are left out, because it is cheaper to build them from the final rows.
  */
 function membersFor(parts: ProjectionParts, wanted: Definitions): Definitions {
   const { projector, metadata, settings } = parts;

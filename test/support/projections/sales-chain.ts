@@ -1,6 +1,6 @@
 // Projections of all kinds that read each other, for tests of the pass that folds them together.
 import * as t from 'io-ts';
-import { projection, table } from 'memoir';
+import { projection, table, type Transaction } from 'memoir';
 import { count, groupBy, join, ofType, pipeline, scanBy, sum } from 'memoir/folds';
 import { map } from 'rxjs';
 
@@ -107,7 +107,8 @@ export function salesChain(edits: Partial<Record<Name, Edit>> = {}) {
 }
 
 /** Writes a sale, a visit or a shop, depending on the number. */
-export function writeSale(tx: any, i: number): void {
+export function writeSale(given: object, i: number): void {
+  const tx = given as Transaction<{ shops: typeof shops }, typeof events>;
   const shop = `shop ${i % 4}`;
   if (i % 7 === 0) tx.shops.put({ shop, n: i });
   else if (i % 5 === 0) tx.emit('Visited', { shop });

@@ -6,6 +6,7 @@ import { fileLog } from 'memoir/log/file';
 import { beforeEach, expect, it } from 'vitest';
 
 import { testFolder } from '../../../support/folders/temporary-folders.js';
+import { tableIn } from '../../../support/state-machines/untyped-reads.js';
 
 const Payment = t.strict({ user: t.string, n: t.number });
 const events = { Paid: Payment };
@@ -47,7 +48,7 @@ beforeEach(() => {
   warnings = [];
 });
 
-function open(projections: readonly unknown[], options = {}): Promise<any> {
+function open(projections: readonly unknown[], options = {}) {
   const onError = (error: unknown) => void warnings.push((error as MemoirError).reason);
   const log = fileLog({ dir, fsync: 'never' });
   return openStore({
@@ -61,9 +62,11 @@ function open(projections: readonly unknown[], options = {}): Promise<any> {
   });
 }
 
-const pay = (store: any, user: string, n: number) => store.transact((tx: any) => tx.emit('Paid', { user, n }));
-const rowsOf = (store: any, user: string) =>
-  ['balances', 'totals', 'peaks'].map((name) => store.now()[name].get(user)?.n);
+type Store = Awaited<ReturnType<typeof open>>;
+
+const pay = (store: Store, user: string, n: number) => store.transact((tx) => tx.emit('Paid', { user, n }));
+const rowsOf = (store: Store, user: string) =>
+  ['balances', 'totals', 'peaks'].map((name) => tableIn(store.now(), name).get(user)?.['n']);
 
 /** The refund comes after the oldest retained snapshot. */
 async function write(projections: readonly unknown[], deletes = true): Promise<void> {

@@ -19,6 +19,7 @@ import {
   type Edit,
   type Name,
 } from '../../../support/projections/sales-chain.js';
+import { tableIn } from '../../../support/state-machines/untyped-reads.js';
 
 type Edits = Partial<Record<Name, Edit>>;
 
@@ -27,7 +28,7 @@ const BATCHES = 100;
 const WATCHED = 52;
 
 const optionsOf = (edits: Edits) => ({ tables: { shops }, events, projections: Object.values(salesChain(edits)) });
-const rowsOf = (store: any) => store.read((db: any) => NAMES.map((name) => [...db[name].scan()]));
+const rowsOf = (store: { now(): object }) => NAMES.map((name) => [...tableIn(store.now(), name).scan()]);
 const double = (n: number) => 2 * n;
 
 let dir: string;
@@ -49,7 +50,7 @@ async function passesOf(work: () => unknown): Promise<string[]> {
   using fold = vi.spyOn(StandaloneProjection.prototype, 'buildFold');
   await work();
   const states = fold.mock.contexts.filter((_, i) => fold.mock.calls[i]![0].offset === WATCHED);
-  return states.map((state: any) => state.group.map(({ name }: any) => name).join());
+  return states.map((state) => (state as StandaloneProjection).group.map(({ name }) => name).join());
 }
 
 async function openCopy(edits: Edits, options = {}) {
@@ -120,7 +121,7 @@ describe('the pass', () => {
       onError() {},
     });
     expect(foldTo).toHaveBeenCalled();
-    expect(foldTo.mock.contexts.filter((pass: any) => pass.last.offset > 0)).toEqual([]);
+    expect(foldTo.mock.contexts.filter((pass) => (pass as LogPass).last.offset > 0)).toEqual([]);
   });
 
   it.each([1, 2, 3, 4])(

@@ -1,6 +1,6 @@
 // A build does not subscribe a pipeline to a batch whose events its leading `ofType` drops.
 import * as t from 'io-ts';
-import { createStore, openStore, table } from 'memoir';
+import { createStore, openStore, table, type Emitter } from 'memoir';
 import { ofType, pipeline, put } from 'memoir/folds';
 import { fileLog } from 'memoir/log/file';
 import * as rx from 'rxjs';
@@ -12,7 +12,15 @@ const Numbered = t.strict({ n: t.number });
 const events = { Rare: Numbered, Frequent: Numbered };
 const tables = { found: table(Numbered, { primaryKey: 'n' }) };
 const BATCHES = 400;
-const emit = (tx: any, n: number) => tx.emit(n % 100 === 0 ? 'Rare' : 'Frequent', { n });
+const emit = (tx: Emitter<typeof events>, n: number) => tx.emit(n % 100 === 0 ? 'Rare' : 'Frequent', { n });
+
+type Counted =
+  | { readonly type: 'Rare'; readonly data: { n: number } }
+  | { readonly type: 'Frequent'; readonly data: { n: number } };
+type Select = (input: {
+  events: rx.Observable<Counted>;
+  saved: { found: { has(n: number): boolean } };
+}) => rx.Observable<Counted>;
 
 let log: ReturnType<typeof fileLog>;
 beforeEach(async () => {
@@ -21,7 +29,7 @@ beforeEach(async () => {
   await Promise.all(Array.from({ length: BATCHES }, (_, i) => store.transact((tx) => emit(tx, i + 1))));
 });
 
-const definitionOf = (select: (input: any) => rx.Observable<any>) =>
+const definitionOf = (select: Select) =>
   pipeline({
     name: 'found',
     events,
@@ -29,12 +37,12 @@ const definitionOf = (select: (input: any) => rx.Observable<any>) =>
     pipe: (input) => select(input).pipe(rx.map(({ data }) => put(input.saved.found, data))),
   });
 
-async function built(select: (input: any) => rx.Observable<any>) {
+async function built(select: Select) {
   await using store = await openStore({ events, log, projections: [definitionOf(select)] });
   return store.read(({ found }) => [...found.scan()]);
 }
 
-function written(select: (input: any) => rx.Observable<any>) {
+function written(select: Select) {
   const store = createStore({ events, projections: [definitionOf(select)] });
   for (let n = 1; n <= BATCHES; n++) store.transact((tx) => emit(tx, n));
   return [...store.now().found.scan()];
@@ -48,14 +56,14 @@ describe('a build of a pipeline', () => {
     expect(subscriptions).toBeLessThan(BATCHES / 2);
   });
 
-  it.each<[string, (input: any) => rx.Observable<any>]>([
+  it.each<[string, Select]>([
     ['a second ofType', ({ events: all }) => rx.merge(all.pipe(ofType('Rare')), all.pipe(ofType('Frequent')))],
     ['a branch without ofType', ({ events: all }) => rx.merge(all.pipe(ofType('Rare')), all)],
     [
       'an operator before ofType',
       ({ events: all }) =>
         all.pipe(
-          rx.map((event: any) => ({ ...event, type: 'Rare' })),
+          rx.map((event) => ({ ...event, type: 'Rare' as const })),
           ofType('Rare'),
         ),
     ],
@@ -65,13 +73,13 @@ describe('a build of a pipeline', () => {
     expect(rows).toEqual(written(select));
   });
 
-  it.each<[string, (input: any) => rx.Observable<any>]>([
+  it.each<[string, Select]>([
     [
       'a later subscription to other events',
       ({ events: all }) =>
         all.pipe(
           ofType('Rare'),
-          rx.filter(({ data }: any) => data.n === 300),
+          rx.filter(({ data }) => data.n === 300),
           rx.mergeMap(() => all.pipe(ofType('Frequent'))),
         ),
     ],
