@@ -1,6 +1,11 @@
 package main
 
 // How a node with an empty folder finds its cluster. It stores the cluster's id before it takes any traffic of Raft.
+//
+// An empty node cannot tell a new cluster from a lost disk, and Raft checks only the node's own folder
+// (HasExistingState in api.go). So the node founds a cluster only after every other node of bootstrap and join has
+// answered that it has none. If these options name no other node, the node founds a cluster without asking, so it must
+// remain the only member until it restarts with other options.
 
 import (
 	"encoding/json"
@@ -11,6 +16,22 @@ import (
 
 	"github.com/hashicorp/raft"
 )
+
+// contacts returns the addresses of bootstrap and join, except this node's own.
+func (o options) contacts() []string {
+	addresses := slices.AppendSeq(slices.Clone(o.Join), maps.Values(o.Bootstrap))
+	slices.Sort(addresses)
+	return slices.DeleteFunc(slices.Compact(addresses), func(address string) bool { return address == o.Advertise })
+}
+
+// checkMayHaveMembers refuses other members if these options would found a second cluster after the loss of the folder.
+func (o options) checkMayHaveMembers() error {
+	if len(o.Bootstrap) == 0 || len(o.contacts()) > 0 {
+		return nil
+	}
+	return fail(invalid, "%q cannot share a cluster with other members while its bootstrap names only itself, because it "+
+		"would found a second cluster if it lost its folder: restart it with the other members' addresses in join", o.ID)
+}
 
 // enter joins the cluster if a node knows of one, and otherwise founds it, if the options allow that.
 func (n *node) enter() error {
@@ -31,21 +52,11 @@ func (n *node) enter() error {
 
 // survey describes the nodes of bootstrap and join, by address. The error names one that founding has to wait for.
 func (n *node) survey() (others map[string]description, silence error) {
-	o := n.options
-	// A sole founder may start before the nodes that will join it. Several founders wait for each other.
-	isRequired := map[string]bool{}
-	for _, address := range o.Join {
-		isRequired[address] = len(o.Bootstrap) == 0
-	}
-	for _, address := range o.Bootstrap {
-		isRequired[address] = true
-	}
-	delete(isRequired, o.Advertise)
 	others = map[string]description{}
-	for address := range isRequired {
+	for _, address := range n.options.contacts() {
 		if other, err := n.network.peer(address).identify(); err == nil {
 			others[address] = other
-		} else if isRequired[address] || !errors.As(err, &unreachable{}) {
+		} else {
 			silence = fmt.Errorf("%s: %w", address, err)
 		}
 	}
@@ -105,27 +116,31 @@ func voterAt(id, address string) raft.Server {
 	return raft.Server{Suffrage: raft.Voter, ID: raft.ServerID(id), Address: raft.ServerAddress(address)}
 }
 
-// clusterToFound lets the founder with the lowest id draw the id of the cluster. The others copy it from any founder
-// that has it.
+// clusterToFound lets the node with the lowest id go first, among all that have the option bootstrap. That node
+// generates the id of the cluster, and the other founders copy the id from any founder that has it.
 func clusterToFound(o options, others map[string]description) (cluster, error) {
-	first := o.ID
-	var founded *cluster
 	for id, address := range o.Bootstrap {
-		other := others[address]
-		isFounder := maps.Equal(other.Members, o.Bootstrap)
-		switch {
-		case id == o.ID:
-		case other.ID != id:
+		if other := others[address]; id != o.ID && other.ID != id {
 			return cluster{}, wrongMember(id, address, other)
-		case !other.IsEmpty && !isFounder:
+		}
+	}
+	first, hasAskedAnother := o.ID, false
+	var founded *cluster
+	for address, other := range others {
+		// The address of a load balancer, or a name with several addresses, can lead back to this node.
+		hasAskedAnother = hasAskedAnother || other.ID != o.ID
+		switch {
+		case !other.IsEmpty && !maps.Equal(other.Members, o.Bootstrap):
 			return cluster{}, fmt.Errorf("%s belongs to a cluster with other members, which has no leader yet", address)
 		case !other.IsEmpty:
 			founded = &other.Cluster
-		case isFounder:
-			first = min(first, id)
+		case len(other.Members) > 0:
+			first = min(first, other.ID)
 		}
 	}
 	switch {
+	case len(others) > 0 && !hasAskedAnother:
+		return cluster{}, errors.New("the addresses of join lead only to this node")
 	case founded != nil:
 		return *founded, nil
 	case first != o.ID:

@@ -102,6 +102,9 @@ func (n *node) changeMembers(kind byte, data []byte) ([]byte, error) {
 	known, isMember := n.member(asked.ID)
 	switch {
 	case kind == kindAdmit:
+		if err := n.options.checkMayHaveMembers(); err != nil {
+			return nil, err
+		}
 		if own, _ := n.network.identity.get(); own.ID != "" && own.ID != asked.ClusterID {
 			return nil, fail(refused, "%q lacks the id of this cluster", asked.ID)
 		}

@@ -126,6 +126,10 @@ func (n *node) start() error {
 	if err := checkAddress(n.options, n.storage, n.members()); err != nil && !isNew {
 		return err
 	}
+	// Raft has read the newest configuration from its snapshot and its log by now (NewRaft in api.go).
+	if err := n.options.checkMayHaveMembers(); err != nil && len(n.otherMembers()) > 0 {
+		return err
+	}
 	if err := n.storage.Set(keyAddress, []byte(n.options.Advertise)); err != nil {
 		return err
 	}

@@ -9,7 +9,8 @@ import type { NodeConfig } from './node-config.ts';
 
 /**
  * The same options serve every start. A node with data resumes. An empty node joins the cluster if a member has one,
- * and otherwise waits for all members, to found it with them.
+ * and otherwise waits for all members, to found it with them. So a node that has lost its disk never founds a second
+ * cluster, even while it is cut off.
  */
 export function raftOf({ id, members, host, dir, tlsDir }: NodeConfig) {
   const advertise = members[id]!;

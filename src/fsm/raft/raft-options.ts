@@ -23,9 +23,11 @@ export interface RaftOptions {
   /** Where the other nodes reach this one. Only a sole member can change it later. Default: `address`. */
   readonly advertise?: string;
   /**
-   * Founds a cluster, unless `dir` has state or another node knows of one. `true` for this node alone; or the addresses
-   * of all first members by id, which wait for each other. With `true`, a node that loses `dir` founds a second
-   * cluster, unless a node at an address of `join` answers. Default: false.
+   * Founds a cluster if `dir` is empty, once every other node of `bootstrap` and `join` has answered that it has none.
+   * Pass the addresses of all first members by id, or `true` for this node alone. Default: false.
+   *
+   * A node whose `bootstrap` and `join` name no other node would found a second cluster if it lost `dir`. So it admits
+   * no other member, and refuses to start if it has one. To add members, restart it with their addresses in `join`.
    */
   readonly bootstrap?: boolean | Readonly<Record<string, string>>;
   /** Addresses of members, through which a node with an empty `dir` joins. May include its own. Default: none. */

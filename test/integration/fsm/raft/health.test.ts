@@ -40,7 +40,8 @@ it('explains failing handshakes, which a renewal ends without a restart', async 
   const nodes = await raftNodes();
   const old = certificate(nodes.folder, 'old');
   const tls = certificate(nodes.folder, 'new');
-  const a = await nodes.alone({ tls: old });
+  await (await nodes.alone()).raft.close();
+  const a = await nodes.start('a', { tls: old });
   const b = await nodes.start('b', { tls, join: [nodes.addresses.a] });
   await untilProblem(b, /has not joined.*unknown authority/);
   await a.raft.renewTls(tls);

@@ -146,7 +146,7 @@ describe('compact', () => {
     await until(() => expect(first.listener.released).toBe(first.listener.snapshots));
     await first.raft.close();
 
-    const again = await nodes.alone();
+    const again = await nodes.alone({ join: [nodes.addresses.b] });
     await again.raft.compact(index);
     expect(again.listener.snapshots).toBe(0);
     await propose(again, 'three');

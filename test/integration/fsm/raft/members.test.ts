@@ -59,7 +59,7 @@ describe('members', () => {
     const early = await nodes.start('b', { join: [nodes.addresses.a] });
     await until(() => expect(early.log.join()).toMatch(/has not joined.*refused/));
     expect((await early.raft.status()).joinProblem).toContain(nodes.addresses.a);
-    await nodes.alone({ join: Object.values(nodes.addresses) });
+    await nodes.start('a', { bootstrap: true, join: [nodes.addresses.b] });
     await untilVoters([early], ['a', 'b']);
   });
 
@@ -139,7 +139,8 @@ describe('leadership', () => {
 
   it('is handed over on SIGTERM to the process group, and both processes end', async () => {
     const nodes = await raftNodes();
-    const options = JSON.stringify({ ...nodes.optionsOf('a'), bootstrap: true, electionMs: 1000 });
+    await (await nodes.alone()).raft.close();
+    const options = JSON.stringify({ ...nodes.optionsOf('a'), electionMs: 1000 });
     const script = await buildProgram('test/support/processes/raft-process.ts');
     const child = spawn(process.execPath, [script, options], { detached: true });
     onTestFinished(() => void child.kill('SIGKILL'));
