@@ -4,11 +4,17 @@ import { CURRENT_RULES, MemoirError } from '../core/facade.js';
 // float64), length of the name (1), name (UTF-8), input (as encoded by a `ValueCoder`). Format 2 has a call
 // between the name and the input, after its length (4, little-endian). Formats 4 and 5 are those two with the mark of
 // version 1 of the outcome rules, formats 7 and 8 with that of version 2, and formats 10 and 11 with that of version 3.
+// Formats 138 and 139 are those last two with a stamp after the input: see hash-check.ts.
 
 const FORMAT = 1;
 const FORMAT_WITH_CALL = 2;
 /** Added to the format for each version of a command's mark. Formats 3 and 6 are the entries of nodes. */
 const MARK = 3;
+/** Added to the format of a command that has a stamp. */
+const STAMPED = 128;
+/** The first version of the outcome rules whose commands can have a stamp. */
+export const STAMPED_RULES = 3;
+export const STAMP_BYTES = 28;
 const LENGTH_BYTES = 4;
 const VERSION_AT = 1;
 const TIME_AT = 3;
@@ -51,13 +57,36 @@ export function encodeCommand({ name, version, at, input, call }: EncodedCommand
 
 /** Marks an encoded command for a version of the outcome rules. A machine that lacks those cannot decode it. */
 export function markCommand(command: Uint8Array, version: number): Uint8Array {
-  command[0] = (command[0]! % MARK) + MARK * version;
+  command[0]! += MARK * (version - markOf(command));
   return command;
 }
 
 /** The version with which a command is marked, or 0. */
 export function markOf(command: Uint8Array): number {
-  return Math.floor(command[0]! / MARK);
+  return Math.floor(formatOf(command) / MARK);
+}
+
+/** Returns a copy of a marked command that ends with the stamp. */
+export function stampCommand(command: Uint8Array, stamp: Uint8Array): Uint8Array {
+  const bytes = new Uint8Array(command.length + STAMP_BYTES);
+  bytes.set(command);
+  bytes.set(stamp, command.length);
+  bytes[0]! += STAMPED;
+  return bytes;
+}
+
+/** The stamp of a command that `decodeCommand` accepts, if it has one. */
+export function stampOf(command: Uint8Array): Uint8Array | undefined {
+  return isStamped(command) ? command.subarray(-STAMP_BYTES) : undefined;
+}
+
+function isStamped(command: Uint8Array): boolean {
+  return command[0]! >= STAMPED + MARK * STAMPED_RULES;
+}
+
+/** The format that the command would have without a stamp. */
+function formatOf(command: Uint8Array): number {
+  return isStamped(command) ? command[0]! - STAMPED : command[0]!;
 }
 
 /** Returns undefined if the bytes are not an encoded command. */
@@ -65,16 +94,17 @@ export function decodeCommand(bytes: Uint8Array): EncodedCommand | undefined {
   if (!(bytes instanceof Uint8Array) || bytes.length < NAME_AT) return undefined;
   const at = timeIn(bytes);
   const end = NAME_AT + bytes[NAME_AT - 1]!;
-  if (end > bytes.length || !isTime(at)) return undefined;
+  const inputEnd = isStamped(bytes) ? bytes.length - STAMP_BYTES : bytes.length;
+  if (end > inputEnd || !isTime(at)) return undefined;
   const name = nameIn(bytes, end);
   const version = bytes[VERSION_AT]! | (bytes[VERSION_AT + 1]! << 8);
-  const format = markOf(bytes) > CURRENT_RULES.version ? undefined : bytes[0]! % MARK;
-  if (format === FORMAT) return { name, version, at, input: bytes.subarray(end) };
+  const format = markOf(bytes) > CURRENT_RULES.version ? undefined : formatOf(bytes) % MARK;
+  if (format === FORMAT) return { name, version, at, input: bytes.subarray(end, inputEnd) };
   const callAt = end + LENGTH_BYTES;
-  if (format !== FORMAT_WITH_CALL || callAt > bytes.length) return undefined;
+  if (format !== FORMAT_WITH_CALL || callAt > inputEnd) return undefined;
   const inputAt = callAt + new DataView(bytes.buffer, bytes.byteOffset).getUint32(end, true);
-  if (inputAt > bytes.length) return undefined;
-  return { name, version, at, input: bytes.subarray(inputAt), call: bytes.subarray(callAt, inputAt) };
+  if (inputAt > inputEnd) return undefined;
+  return { name, version, at, input: bytes.subarray(inputAt, inputEnd), call: bytes.subarray(callAt, inputAt) };
 }
 
 function isTime(at: number): boolean {

@@ -18,7 +18,8 @@ import type { Fsm } from './types.js';
  * change it with a command, take a snapshot, and truncate your log.
  *
  * A machine halts at an entry that it cannot apply, because skipping it would cause divergence: see `apply`. It
- * also halts if its definitions differ from those that `setupEntries()` has recorded.
+ * also halts if its definitions differ from those that `setupEntries()` has recorded, or if its state hash differs from
+ * that of an entry's proposer.
  *
  * If your tables have rows that expire, a machine deletes the expired rows only when it applies an entry. In an idle
  * cluster, expired rows therefore stay. To delete them on time, periodically propose a command that does nothing.

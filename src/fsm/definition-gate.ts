@@ -47,6 +47,10 @@ export class DefinitionGate {
     return isDue ? { digests: own, after } : undefined;
   }
 
+  get isRecorded(): boolean {
+    return this.#definitions.current.recorded !== undefined;
+  }
+
   get differs(): boolean {
     return this.#definitions.current.conflicts.length > 0;
   }

@@ -59,7 +59,10 @@ export interface FsmOptions<
   readonly contiguous?: boolean;
   /** Runs every nth command and fold twice, and halts with `ImpureFold` if the results differ. Default: no check. */
   readonly checkPurity?: Sampling;
-  /** Maintains the state hash, for `stateHash` and `bisect`. Default: true. */
+  /**
+   * Maintains the state hash, for `stateHash` and `bisect`, and to halt if an entry's proposer had another state.
+   * Default: true.
+   */
   readonly stateHash?: boolean;
 }
 

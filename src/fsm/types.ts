@@ -92,9 +92,9 @@ export interface SetupOptions {
    * Begins with an entry that switches a state of an earlier version of memoir to the current rules, permanently.
    * Default: false.
    *
-   * Under the rules of 0.14, a command cannot read its own events in a projection with `sources`, and a fold can get
-   * copies of an unchanged value in `before` and `after`. Under those of 0.13, a command cannot read its own events in
-   * any projection, and `durable.scan` passes on copies of its states.
+   * Under the rules of 0.14, machines do not compare their state hashes, a command cannot read its own events in a
+   * projection with `sources`, and a fold can get copies of an unchanged value in `before` and `after`. Under those of
+   * 0.13, a command cannot read its own events in any projection, and `durable.scan` passes on copies of its states.
    *
    * Under the rules of 0.12 and earlier, in addition, `undefined` in a patch clears the field, a command can modify a
    * Date or read a projection that lacks its writes, and impure commands run in production mode. For a cluster with the
@@ -180,9 +180,10 @@ export interface Fsm<S extends Tables, C extends Commands<S, E>, E extends Event
   /** The index of the newest entry that was applied or restored; 0 if there is none. */
   readonly appliedIndex: number;
   /**
-   * Encodes a command as the `data` of an entry, which you then propose to the cluster. Equal inputs and times give
-   * equal bytes, except on a machine that has not switched to the current rules: see `SetupOptions.upgrade`. An empty
-   * machine encodes for the current rules, so let it catch up first.
+   * Encodes a command as the `data` of an entry, which you then propose to the cluster. The bytes include the
+   * machine's `appliedIndex` and state hash, which `apply` compares, so equal inputs and times give equal bytes only
+   * until the next entry or restore. The bytes stay valid, however late or often you propose them. An empty machine
+   * encodes for the current rules, so let it catch up first: see `SetupOptions.upgrade`.
    *
    * `encode` always writes the newest version of a command's input. So when you add a version, upgrade the machines
    * that encode commands last.
@@ -245,14 +246,18 @@ export interface Fsm<S extends Tables, C extends Commands<S, E>, E extends Event
    * later one from another machine. If all machines halt at one entry, deploy a handler that rejects that `index`.
    * `HistoryFull` is not a halt: close what `store.holders()` lists, and retry.
    *
+   * A machine halts with the reason `StateDiffers` if the entry's proposer had another state hash at its applied index.
+   * Either can be wrong. To continue with the state of a halted machine, restore its snapshot with `stateHash: false`,
+   * apply the rest of the log, and restore a snapshot of the result on every machine.
+   *
    * Handlers, the codecs and upcasts of their inputs, and folds throw `ImpureFold` for `fetch`, timers, promises and
    * `crypto`, including `randomUUID`, `randomBytes`, `randomInt` and `randomFillSync` of `node:crypto`. That check
    * misses variables outside the tables, the time zone, other imported functions, and references that were taken
    * earlier, as in `const { now } = Date`.
    *
-   * @throws `EntryInvalid` if the entry cannot be applied, needs history that this node lacks, or follows a record of
-   *   other definitions, and `ImpureFold`: both halt the machine; `HistoryFull`, after which the same entry can be
-   *   applied again once history has been released; `OptionInvalid` during a restore
+   * @throws `EntryInvalid` if the entry cannot be applied, needs history that this node lacks, follows a record of
+   *   other definitions, or has another state hash, and `ImpureFold`: both halt the machine; `HistoryFull`, after which
+   *   the same entry can be applied again once history has been released; `OptionInvalid` during a restore
    */
   apply(entry: Entry): Answer<AnswerOf<C>>;
   /**

@@ -79,9 +79,15 @@ export class StateHashHistory {
 
   /** The hash of the state after a batch, in hexadecimal; undefined if it is not stored. */
   at(offset: number): string | undefined {
+    const words = this.wordsAt(offset);
+    return words && StateHash.bytesOf(words).toHex();
+  }
+
+  /** Like `at`, as little-endian words. The caller must not modify them. */
+  wordsAt(offset: number): Uint32Array | undefined {
     if (offset < this.#base || offset > this.#head) return undefined;
     const first = WORDS * (offset - this.#base);
-    return StateHash.bytesOf(this.#words.subarray(first, first + WORDS)).toHex();
+    return this.#words.subarray(first, first + WORDS);
   }
 
   #store(): void {

@@ -5,8 +5,10 @@ import { ByteReader } from '../../../src/codecs/bytes/byte-reader.js';
 import { createFsm } from '../../../src/entries/fsm.js';
 import { OldMachine } from '../../../src/fsm/node/upgrade/old-machine.js';
 import { program, summaryOf } from '../../compatibility/golden/generators/nodes/rules-e1a2723.js';
+import { shop, written } from '../../compatibility/golden/generators/nodes/stamped.js';
 import type { StoredLog } from '../../compatibility/golden/generators/releases/clusters-1f6edc7.js';
 import golden from '../../compatibility/golden/rules-e1a2723.json' with { type: 'json' };
+import stamped from '../../compatibility/golden/stamped-138.json' with { type: 'json' };
 import switchedToThird from '../../compatibility/golden/switched-12.json' with { type: 'json' };
 import switched from '../../compatibility/golden/switched-8.json' with { type: 'json' };
 import switchedAgain from '../../compatibility/golden/switched-9.json' with { type: 'json' };
@@ -60,7 +62,7 @@ describe('a machine with entries of 0.12', () => {
     for (const data of fsm.setupEntries({ upgrade: true })) propose(data);
     // The patch has cleared its field under the old rules, so it now has nothing to clear.
     const refused = REFUSED.filter((name) => name !== 'undefinedInPatch');
-    expect([formatOf(fsm.encode('fill', null)), rejected()]).toEqual([10, refused]);
+    expect([formatOf(fsm.encode('fill', null)), rejected()]).toEqual([138, refused]);
     expect([...fsm.setupEntries({ upgrade: true })]).toEqual([]);
   });
 
@@ -125,7 +127,8 @@ describe('a machine with entries of 0.12', () => {
     expect(await formats(fsm)).toEqual([7, 9]);
     for (const data of fsm.setupEntries({ upgrade: true })) propose(data);
     await restored.fsm.restore(fsm.snapshot().persist());
-    for (const one of [fsm, restored.fsm]) expect(await formats(one)).toEqual([10, 12]);
+    expect(await formats(fsm)).toEqual([138, 12]);
+    expect(await formats(restored.fsm)).toEqual([10, 12]);
   });
 
   it.each([
@@ -138,10 +141,12 @@ describe('a machine with entries of 0.12', () => {
       const [replayed, restored] = [machine(), machine()];
       replayed.fsm.applyBatch(decoded(stored.entries));
       await restored.fsm.restore(Buffer.from(stored.snapshot, 'base64'));
-      for (const { fsm, rejected } of [replayed, restored])
+      // A machine that has just restored a snapshot adds no stamp.
+      const formats = [format === 10 ? 138 : format, format];
+      for (const [i, { fsm, rejected }] of [replayed, restored].entries())
         expect([fsm.stateHash(), formatOf(fsm.encode('fill', null)), rejected()]).toEqual([
           stored.stateHash,
-          format,
+          formats[i],
           refused,
         ]);
     },
@@ -155,6 +160,23 @@ describe('a machine with entries of 0.12', () => {
     fsm.apply(decoded(plainMachine!.entries)[0]!);
     await expect(fsm.restore(bytes.subarray(0, -20))).rejects.toMatchObject({ code: 'Damaged' });
     expect(rejected()).toEqual([]);
+  });
+});
+
+describe('stored entries with stamps', () => {
+  const entries = decoded(stamped.entries);
+
+  it('are the entries that a machine writes', () => {
+    expect(written()).toEqual(stamped);
+    expect(entries.slice(-3).map(({ data }) => formatOf(data))).toEqual([138, 139, 138]);
+  });
+
+  it('give the stored state, and halt a machine with an edited handler', () => {
+    const [same, edited] = [shop(105), shop(107)];
+    same.applyBatch(entries);
+    expect(same.stateHash()).toBe(stamped.stateHash);
+    const expected = { reason: 'StateDiffers', offset: entries.at(-2)!.index };
+    expect(() => edited.applyBatch(entries)).toThrow(expect.objectContaining(expected));
   });
 });
 

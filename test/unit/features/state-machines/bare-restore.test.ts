@@ -203,7 +203,7 @@ describe('restoreBackup', () => {
     const format = () => fsm.encode('put', { id: 'a', n: 1 })[0];
     expect(format()).toBe(1);
     for (const data of fsm.setupEntries({ upgrade: true })) fsm.apply({ index: fsm.appliedIndex + 1, term: 1, data });
-    expect(format()).toBe(10);
+    expect(format()).toBe(138);
   });
 
   it('loses no rows, even of a backup with the old rules', async () => {
