@@ -300,7 +300,7 @@ describe('the contract fails if', () => {
   });
 
   it('invalid bytes make it throw unexpected errors', async () => {
-    const markedFormats = [10, 11];
+    const markedFormats = [10, 11, 138, 139];
     const strict = () =>
       withMethods(create(), (inner) => ({
         apply: (entry) => {
