@@ -11,7 +11,6 @@ import {
 import { hashOf } from '../../features/commands/plain-hash.js';
 import {
   closeOnError,
-  memoryPlan,
   nodeFolderOf,
   prepareExclusiveLog,
   ReplicatedStore,
@@ -315,17 +314,16 @@ export class NodeHost {
 
   async #openFolder(): Promise<void> {
     const { plan } = this.settings;
-    const open = (given: LogPlan) => SwappableLog.open(this.#logParts(given));
-    this.log = await open(plan);
+    this.log = await SwappableLog.open(this.#logParts(plan));
     await closeOnError(this.log, async () => {
       await this.upgrade.load();
       try {
-        await this.#openStore(this.log);
+        await this.#openStore(false);
       } catch (error) {
         if (!(error instanceof MemoirError) || FATAL.includes(error.code)) throw error;
-        // The program still gets a store, so that it keeps running, and the node keeps voting.
-        await this.#openStore(await open(await memoryPlan()));
-        this.giveUpStore(error);
+        // The batches and releases that this node has missed may make the data fit, so it tries again after them.
+        await this.log.reopen();
+        await this.#openStore(true);
       }
     });
   }
@@ -340,8 +338,8 @@ export class NodeHost {
     };
   }
 
-  async #openStore(log: SwappableLog): Promise<void> {
-    const { refusal, sync, positions: subscriptions, settings } = this;
+  async #openStore(isPlaceholder: boolean): Promise<void> {
+    const { refusal, sync, positions: subscriptions, settings, log } = this;
     const cluster = {
       refusal,
       sync,
@@ -350,7 +348,8 @@ export class NodeHost {
       whenStarted: () => this.#whenFollowing(),
       whenWritable: () => this.until(() => this.leadership?.isWritable === true, undefined),
     };
-    this.store = this.opened = await ReplicatedStore.open(settings.forStore(), log, settings.plan, cluster);
+    this.opened = await ReplicatedStore.open(settings.forStore(), log, settings.plan, cluster, isPlaceholder);
+    this.store = this.opened;
     this.calls = new Calls(this, this.store);
     this.program = programOf(settings.release, this.store.parts);
   }

@@ -29,8 +29,8 @@ import { Node } from './node.js';
  * reached, so until then, rolling back is safe. A node whose release does not fit the data still stores them and votes.
  *
  * Each node runs the `migrate` steps itself, and refuses a step that reads the clock or draws random values. A node
- * that has been down for a whole release may be unable to open its folder with the newest release. Let that node catch
- * up, and then restart it.
+ * may miss any number of releases: it gets their renames, defaults and drops from the leader. If its folder does not
+ * fit its release without them, its store is at offset 0, and refuses reads until the node has caught up.
  *
  * While the data do not fit a node's release, its calls fail, its streams deliver nothing, and it writes nothing as a
  * leader. A node checks the data as `openStore` does, so the checks also cover the retained history and waiting timers

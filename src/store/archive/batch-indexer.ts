@@ -44,7 +44,10 @@ export function batchIndexer(
         if ([...tables.values()].some(({ steps }) => steps.length > 0)) collectChanged(decoders(), entry, add);
       },
     }),
-    onError: settings.onError,
+    onError(error) {
+      // The folder of a node can get batches of a newer release before its store has loaded them.
+      if (!(error instanceof MemoirError) || error.reason !== 'ReleaseTooOld') settings.onError(error);
+    },
   };
 }
 

@@ -1,5 +1,5 @@
 import { TIMEOUT_MS } from '../../features/commands/own-calls.js';
-import type { MemoirError } from '../../platform/errors.js';
+import { MemoirError } from '../../platform/errors.js';
 import type { CommitQueue } from '../../txn/commit/commit-queue.js';
 import type { HeadConfirmation } from '../../txn/commit/log-sharing.js';
 import { HeadConfirmer } from '../sharing/head-confirmer.js';
@@ -13,6 +13,7 @@ export interface NodeWriterParts extends DurableWriterParts {
   /** Why the node takes no writes now; undefined if it does. */
   readonly refusal: () => MemoirError | undefined;
   readonly whenWritable: () => Promise<unknown>;
+  readonly canSaveSnapshot: () => boolean;
   /** Resolves when the node has every batch that the cluster had committed before the call. */
   readonly sync: () => Promise<void>;
 }
@@ -46,7 +47,7 @@ export class NodeWriter extends DurableWriter {
       transact: (body, options) => this.transactAccepted(body, options),
       commit: (append) => super.commit(append),
       readOlder: this.readOlder,
-      saveSnapshot: () => this.saveSnapshot(),
+      saveSnapshot: () => super.saveSnapshot(),
     };
   }
 
@@ -78,6 +79,12 @@ export class NodeWriter extends DurableWriter {
     const refusal = this.#parts.refusal();
     if (refusal !== undefined) throw refusal;
     return super.commit(append);
+  }
+
+  override async saveSnapshot(): Promise<number> {
+    if (this.#parts.canSaveSnapshot()) return await super.saveSnapshot();
+    const message = 'this node saves no snapshot until it has caught up, and a leader has recorded its release';
+    throw new MemoirError('LogRefused', message, { reason: 'ReleaseInactive' });
   }
 
   override restore(): Promise<void> {

@@ -225,6 +225,11 @@ export class SwappableLog implements ByteLog, IndexableLog {
     });
   }
 
+  /** Closes the folder and opens it again. A folder indexes its entries for the first store that has loaded it. */
+  reopen(): Promise<void> {
+    return this.swap({ commit: () => Promise.resolve() });
+  }
+
   close(): Promise<void> {
     this.#closed ??= this.flush().finally(() => this.folder.close());
     return this.#closed;

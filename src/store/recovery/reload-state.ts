@@ -3,11 +3,13 @@
 import { loadHistory } from '../../features/encoding/log-history.js';
 import { logReadOptions, readBatches } from '../../features/encoding/stored-batches.js';
 import { endReading, recoverHead, replacementOf, type ReplacementState } from '../../features/snapshots/read-state.js';
+import type { RecoveredState } from '../../features/snapshots/recovered-state.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { ReadableLog } from '../../log/byte-log.js';
 import type { ProjectionPast } from '../../projections/past/projection-past.js';
 import type { ArchivedLog } from '../archive/log-archive.js';
 import type { FullParts } from '../full-parts.js';
+import type { FullSettings } from '../full-settings.js';
 import { loadState } from './load-state.js';
 
 export interface ReloadedState extends ReplacementState {
@@ -15,14 +17,24 @@ export interface ReloadedState extends ReplacementState {
   readonly projectionPast: ProjectionPast;
 }
 
-/** Reads the state and the schema history of a log that an open store cannot follow any further. */
-export async function reloadState(parts: FullParts, log: ArchivedLog): Promise<ReloadedState> {
+/**
+ * Reads the state and the schema history of a log that an open store cannot follow any further.
+ *
+ * @param check can refuse the state. Its settings have the schema history of that state
+ */
+export async function reloadState(
+  parts: FullParts,
+  log: ArchivedLog,
+  check?: (settings: FullSettings, state: RecoveredState) => Promise<void>,
+): Promise<ReloadedState> {
   const { engine, projector } = parts;
   const releases = parts.settings.releases?.fork();
   await loadHistory(releases, log);
   const options = { history: { firstOffset: () => log.head + 1 }, replaced: { engine, projector } };
-  const { state, window } = await loadState({ ...parts.settings, releases }, log, options);
+  const settings = { ...parts.settings, releases };
+  const { state, window } = await loadState(settings, log, options);
   await endReading(window);
+  await check?.(settings, state);
   state.markChangedProjections();
   return { ...replacementOf(state), releases, projectionPast: state.projectionPast };
 }

@@ -261,12 +261,13 @@ export class Delivery {
     copy.markOutdated(tables.filter((table) => (copied.get(table) ?? 0) !== (selected.get(table) ?? 0)));
   }
 
-  /** Returns the error if a table is that of a stale projection. */
+  /** Returns the error if a table is that of a stale projection, or if a node cannot read it with its release yet. */
   #openLoad(tables: readonly string[]): TableLoad | MemoirError {
     try {
       return new TableLoad(this.#parts.parts, tables, this.#parts.settings.label);
     } catch (error) {
-      if (error instanceof MemoirError && error.code === 'ProjectionStale') return error;
+      const awaitsRelease = this.#parts.parts.logKind.node?.awaitsRelease(error) === true;
+      if (error instanceof MemoirError && (error.code === 'ProjectionStale' || awaitsRelease)) return error;
       throw error;
     }
   }
@@ -366,10 +367,11 @@ export class Delivery {
   *#waitForProjection(refusal: MemoirError): Steps<void> {
     const { parts, term, emitter, reports } = this.#parts;
     parts.streams.checkOpen();
-    if (!parts.rebuilds.isUnderWay(refusal.projection!))
+    const { projection } = refusal;
+    if (projection !== undefined && !parts.rebuilds.isUnderWay(projection))
       reports.stuck(`waits until it can load a table: ${refusal.message}`);
     term.stepDown();
-    const verified = parts.rebuilds.afterVerifying(refusal.projection!);
+    const verified = projection === undefined ? undefined : parts.rebuilds.afterVerifying(projection);
     yield verified === undefined ? emitter.nextChange() : Promise.race([emitter.nextChange(), verified]);
   }
 

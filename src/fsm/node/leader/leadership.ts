@@ -275,7 +275,7 @@ export class Leadership {
   }
 
   #checkLeading(): void {
-    if (this.ended.aborted) throw this.#host.notLeader();
+    if (this.ended.aborted || this.#host.folder.isStoreBehind) throw this.#host.notLeader();
   }
 
   /** The other voters that could lead. */

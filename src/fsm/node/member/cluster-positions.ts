@@ -149,6 +149,8 @@ export class ClusterPositions implements SharedNames {
     const { state, store, folder } = this.#host;
     const { positions } = state;
     if (positions === this.#mirrored || !folder.isCurrent || folder.isOfOtherLineage || this.names.length === 0) return;
+    // A position after the head of the store would be marked as invalid.
+    if (folder.isStoreBehind) return;
     const isFirst = this.#mirrored === undefined;
     const before = recordsIn(this.#mirrored?.text ?? '');
     const { records } = this;

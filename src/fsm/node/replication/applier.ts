@@ -51,7 +51,7 @@ export class Applier {
       const unknown = new MemoirError('OutcomeUnknown', 'this node has got a snapshot in place of entries');
       host.forwarder.giveUp(unknown.message);
       await this.#dropPending(unknown);
-      host.folder.require(state, content);
+      host.folder.onSnapshot(state, content);
     });
   }
 

@@ -29,7 +29,7 @@ export class Compaction {
   get isDeleting(): boolean {
     const { state, store, log } = this.#host;
     const done = this.#inFolder.version === log.version ? this.#inFolder.index : 0;
-    return store !== undefined && (state.deleted?.index ?? 0) > done;
+    return store?.canSaveSnapshot === true && (state.deleted?.index ?? 0) > done;
   }
 
   /** Call it when the entries up to one no longer lead to the history, so that a snapshot has to replace them. */
@@ -70,10 +70,11 @@ export class Compaction {
     return this.#obsolete > this.#compacted || (hasRemoval && !reporter.mayHaveCopies);
   }
 
-  /** The deletion that this node has yet to do. Without a store, that waits for another release. */
+  /** The deletion that this node has yet to do. It needs a snapshot, so it may wait for another release. */
   get #deletion(): ReplicatedState['deleted'] {
     const { state, store } = this.#host;
-    return store !== undefined && (state.deleted?.index ?? 0) > this.deletedBefore ? state.deleted : undefined;
+    const isDue = (state.deleted?.index ?? 0) > this.deletedBefore;
+    return isDue && store?.canSaveSnapshot === true ? state.deleted : undefined;
   }
 
   async #compact(): Promise<void> {

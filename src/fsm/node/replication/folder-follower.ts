@@ -4,6 +4,8 @@
 // - A folder that lacks batches gets a history that was prepared, or copies the leader's. The consensus library is not
 //   blocked meanwhile, since it may need its thread to find that leader. Later batches wait in memory.
 // - A folder whose lineage the log has not reached is left as it is. It is ahead, or belongs to another cluster.
+// - A store that is behind loads the folder once the node has caught up. Only a failure of that load means that the
+//   data do not fit the release.
 
 import { MemoirError, messageOf, type WrittenSchema } from '../../../core/facade.js';
 import { copyHistory, type NextHistory } from '../../../store/facade.js';
@@ -13,7 +15,7 @@ import { refused } from '../refusals.js';
 import { sleep } from '../runtime.js';
 import { readClusterSnapshot, type FolderListing, type ListedHistory } from './cluster-snapshot.js';
 import type { HistoryEnd } from './messages.js';
-import type { Removal } from './replicated-state.js';
+import type { Removal, ReplicatedState } from './replicated-state.js';
 
 /** Above this size of the batches that wait for a copy, the consensus library is blocked again. */
 const WAITING_BYTES_MAX = 2 ** 26;
@@ -43,8 +45,6 @@ interface Gap {
 }
 
 export class FolderFollower {
-  /** True if the store gets no batches until it has loaded the folder, with the newest schema history. */
-  isStoreBehind = false;
   /** Why the history has not been copied yet. */
   problem: string | undefined;
   readonly #host: NodeHost;
@@ -58,6 +58,11 @@ export class FolderFollower {
   /** True if the folder has, or is about to write, every batch that the log has delivered. */
   get isCurrent(): boolean {
     return this.#gap === undefined;
+  }
+
+  /** True if the store ignores batches until it has loaded the folder. */
+  get isStoreBehind(): boolean {
+    return this.#host.store?.isBehind === true;
   }
 
   /** True if the folder has a lineage that the log has not reached, or will never reach. */
@@ -89,15 +94,17 @@ export class FolderFollower {
     if (log.lineage !== group.lineage || (known > 0 && known >= group.bodies.length)) return;
     const bodies = known > 0 ? group.bodies.slice(known) : group.bodies;
     log.add(bodies, group.schema);
-    if (isOwn || host.store === undefined || this.isStoreBehind) return;
-    try {
-      if (host.store.canReceive(group.schema)) return host.store.receive(bodies, group.schema);
-    } catch (error) {
-      // While a node catches up, the store may only lack the schema history that later batches have.
-      if (host.freshness.hasStarted) return host.giveUpStore(error);
-    }
-    this.isStoreBehind = true;
-    if (host.freshness.hasStarted) this.reloadIfBehind();
+    if (isOwn || this.isStoreBehind) return;
+    host.store?.receive(bodies, group.schema);
+    this.#hurryReload();
+  }
+
+  /** The writer of the log has caught up by definition. Any other node asks the leader now. */
+  #hurryReload(): void {
+    const host = this.#host;
+    if (!this.isStoreBehind) return;
+    if (host.state.writer === host.process) this.reloadIfBehind();
+    else host.askAgain.notify();
   }
 
   /** Call it when the node has caught up. */
@@ -108,11 +115,6 @@ export class FolderFollower {
     this.#startFilling();
   }
 
-  async #reloadStore(): Promise<void> {
-    await this.#host.store?.reload().catch((error: unknown) => this.#host.giveUpStore(error));
-    this.isStoreBehind = false;
-  }
-
   /** Call it when the log has jumped to a position. The batches that follow wait until the folder has reached it. */
   require({ lineage, head }: HistoryEnd, fallback?: ListedHistory): void {
     const gap = this.#gap;
@@ -121,6 +123,14 @@ export class FolderFollower {
     if (gap === undefined && !this.#lacks({ lineage, head })) return;
     this.#gap = { end: { lineage, head }, fallback, waiting: [], bytes: 0 };
     this.#startFilling();
+  }
+
+  /** Call it when the consensus library has delivered a snapshot. */
+  onSnapshot({ lineage, head, schema }: ReplicatedState, content: ListedHistory): void {
+    this.require({ lineage, head }, content);
+    // A folder that has all batches can still lack a release, since a leader records its release without a batch.
+    if (schema !== undefined && schema.fingerprint !== this.#host.log.schema?.fingerprint)
+      this.add({ lineage, first: head + 1, bodies: [], schema });
   }
 
   /** Call it when the log has switched to another history. @param content its newest part, if the entry has that */
@@ -161,12 +171,13 @@ export class FolderFollower {
     const host = this.#host;
     let failingMs = 0;
     const hasFolder = host.settings.hasFolder;
+    const giveUp = (error: unknown): void => host.giveUpStore(error);
     for (let gap = this.#gap; gap !== undefined && host.isRunning; gap = this.#gap) {
       const start = host.runtime.elapsed();
       try {
         const isOnItsOwn = !hasFolder || failingMs > FAILING_MS || host.leadership?.isAlone === true;
         if (this.#lacks(gap.end)) await this.#fill(gap, isOnItsOwn);
-        else if (this.isStoreBehind && gap.reloads) await this.#reloadStore();
+        else if (this.isStoreBehind && gap.reloads) await host.store!.reload().catch(giveUp);
         else this.#close(gap);
         failingMs = 0;
       } catch (error) {
@@ -184,6 +195,7 @@ export class FolderFollower {
   #close(gap: Gap): void {
     this.#gap = this.problem = undefined;
     for (const group of gap.waiting) this.add(group);
+    this.#hurryReload();
     this.#host.askAgain.notify();
   }
 
@@ -231,15 +243,7 @@ export class FolderFollower {
     const { log, store } = host;
     host.checkRunning();
     if (erased !== undefined) await log.files.erasure.markStarted(erased.index);
-    try {
-      await (store?.swap(next, erased !== undefined) ?? log.swap(next));
-    } catch (error) {
-      // A failure of the folder has halted the node. Any other means that the store cannot load the state.
-      if (!host.isRunning) return;
-      if (host.freshness.hasStarted) host.giveUpStore(error);
-      // While a node catches up, later batches may make the state readable.
-      else this.isStoreBehind = true;
-    }
+    await (store?.swap(next, erased !== undefined) ?? log.swap(next));
   }
 }
 

@@ -72,7 +72,7 @@ export class Upgrade {
   get isUnverified(): boolean {
     const { state, store, log } = this.#host;
     if (this.#isVerified || state.upgrade === undefined || log.head === 0) return false;
-    if (store !== undefined) return store.oldIndex !== undefined;
+    if (store?.isPlaceholder === false) return store.oldIndex !== undefined;
     return log.lineage === state.lineage && log.head < state.upgrade.head;
   }
 
@@ -158,7 +158,7 @@ export class Upgrade {
    */
   async catchUp(isOnItsOwn: boolean): Promise<boolean> {
     const { state, store, log } = this.#host;
-    if (state.upgrade === undefined || store === undefined || this.#hasTried) return false;
+    if (state.upgrade === undefined || store?.isPlaceholder !== false || this.#hasTried) return false;
     if (log.head > 0 && !this.isUnverified) return false;
     if (!this.#hasHistory && !(isOnItsOwn && this.#old !== undefined)) return false;
     this.#hasTried = true;

@@ -109,25 +109,17 @@ async function upgradeWithDuplicates(world: World): Promise<void> {
   await world.insist('a deleted user', (node) => node.run('unregister', 'bob'));
   world.release = 2;
   cluster.spared = rescuer;
-  for (const name of cluster.names.filter((one) => one !== rescuer)) await restartUntilFit(world, name);
+  for (const name of cluster.names.filter((one) => one !== rescuer)) await restartFit(world, name);
   cluster.spared = undefined;
-  await restartUntilFit(world, rescuer);
+  await restartFit(world, rescuer);
   await untilDeployed(world);
   for (const reason of ['ReleaseDiffers', 'NodeStale']) world.injected.delete(reason);
 }
 
-/** A node does not open a folder or a snapshot of Raft that ends with the duplicates. */
-async function restartUntilFit(world: World, name: string): Promise<void> {
-  const node = () => world.cluster.node(name);
-  const isUnfit = (): boolean => node()?.status().problem?.includes('byEmail') === true;
-  const isRunning = (): boolean => node()?.status().state === 'running';
-  for (let restarts = 0; restarts === 0 || isUnfit(); restarts++) {
-    expect(restarts, `the restarts of ${name}, which says: ${node()?.status().problem}`).toBeLessThan(8);
-    await world.pass(500);
-    await world.finish('snapshots', Promise.allSettled(world.nodes.map(({ consensus }) => consensus.compact(0))));
-    await deploy(world, name, 2);
-    await world.until(`a start of ${name}`, () => isRunning() || isUnfit());
-  }
+/** The node's folder, or Raft's snapshot, may end with the duplicates. It must run once it has caught up. */
+async function restartFit(world: World, name: string): Promise<void> {
+  await deploy(world, name, 2);
+  await world.until(`a start of ${name}`, () => world.cluster.node(name)?.status().state === 'running');
 }
 
 async function untilDeployed(world: World): Promise<void> {

@@ -170,7 +170,7 @@ describe.each(Object.entries(LIVES))('if %s', (_, steps) => {
   it('a point-in-time restore is converted by the newest release', async () => {
     const { offsets, root, dir, open } = await liveThrough(steps);
     const moment = fileLog({ dir: join(root, 'moment') });
-    await moment.restore(dir, { at: offsets.at(-2)! });
+    await moment.restore(dir, { at: offsets.at(-2)!, laterReleases: 'forget' });
     const node = await open('new', releaseOf(steps, steps.length), localCluster().member('n1'));
     await node.restore(moment);
     await node.waitForRelease();
