@@ -261,12 +261,14 @@ export class Delivery {
     copy.markOutdated(tables.filter((table) => (copied.get(table) ?? 0) !== (selected.get(table) ?? 0)));
   }
 
-  /** Returns the error if a table is that of a stale projection. */
+  /** Returns the error if a table is that of a stale projection, or cannot be read until a deploy is complete. */
   #openLoad(tables: readonly string[]): TableLoad | MemoirError {
+    const { parts, settings } = this.#parts;
     try {
-      return new TableLoad(this.#parts.parts, tables, this.#parts.settings.label);
+      return new TableLoad(parts, tables, settings.label);
     } catch (error) {
-      if (error instanceof MemoirError && error.code === 'ProjectionStale') return error;
+      const awaitsRelease = parts.logKind.node?.awaitsRelease(error) === true;
+      if (error instanceof MemoirError && (error.code === 'ProjectionStale' || awaitsRelease)) return error;
       throw error;
     }
   }
@@ -288,7 +290,7 @@ export class Delivery {
     const tables = [...copy.outdated];
     const present = tables.filter((table) => definitions.has(table));
     const load = this.#openLoad(present);
-    if (load instanceof MemoirError) return yield* this.#waitForProjection(load);
+    if (load instanceof MemoirError) return yield* this.#waitForTable(load);
     const marker = batchAt(load.offset, load.at);
     try {
       const reset = {
@@ -362,14 +364,14 @@ export class Delivery {
     }
   }
 
-  /** Pauses while a projection is stale. That is no cause for a warning during a healthy online build. */
-  *#waitForProjection(refusal: MemoirError): Steps<void> {
+  /** Pauses while a table cannot be read. That is no cause for a warning during a healthy online build or deploy. */
+  *#waitForTable({ projection, message }: MemoirError): Steps<void> {
     const { parts, term, emitter, reports } = this.#parts;
     parts.streams.checkOpen();
-    if (!parts.rebuilds.isUnderWay(refusal.projection!))
-      reports.stuck(`waits until it can load a table: ${refusal.message}`);
+    if (projection !== undefined && !parts.rebuilds.isUnderWay(projection, parts.logKind.node !== undefined))
+      reports.stuck(`waits until it can load a table: ${message}`);
     term.stepDown();
-    const verified = parts.rebuilds.afterVerifying(refusal.projection!);
+    const verified = projection === undefined ? undefined : parts.rebuilds.afterVerifying(projection);
     yield verified === undefined ? emitter.nextChange() : Promise.race([emitter.nextChange(), verified]);
   }
 

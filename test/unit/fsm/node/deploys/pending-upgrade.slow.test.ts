@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { z } from 'zod';
 
-import { table, upgrade } from '../../../../../src/entries/index.js';
+import { projection, table, upgrade } from '../../../../../src/entries/index.js';
 import { queryOn } from '../../../../../src/entries/query.js';
 import { testCluster, v1, type TestNode } from '../../../../support/state-machines/nodes.js';
 
@@ -33,6 +33,40 @@ it('lets live queries wait for a data upgrade', async () => {
   await old.close();
   await open('n1', next);
   await expect.poll(() => seen, { timeout: 10_000 }).toEqual([3, 3]);
+});
+
+const copies = projection({
+  name: 'copies',
+  sources: v1.tables,
+  tables: { tokens },
+  on: { changes: { jobs: (tx, { key }) => void tx.tokens.put({ id: key }) } },
+});
+
+it.each([
+  ['a data upgrade', next],
+  ['a new projection', { ...v1, projections: [copies] }],
+])('lets the load of a subscription wait for %s, and reports nothing', async (_, release) => {
+  const { open, errors } = testCluster();
+  const old = await open('n1');
+  await add(old, 'a');
+  const node = await open('n2', release);
+  await add(node, 'b');
+  const seen: unknown[] = [];
+  node.store.changes({ tables: ['tokens'], initial: true }).subscribe({
+    next({ marker, changes, ack }) {
+      if (marker === 'reset') seen.length = 0;
+      seen.push(...changes.map(({ key }) => key));
+      ack();
+    },
+    error: (thrown: unknown) => seen.push(thrown),
+  });
+  for (let i = 0; i < 20; i++) await node.run('count', null);
+  await expect.poll(() => node.status().activation?.awaited).toEqual(['n1']);
+  expect(seen).toEqual([]);
+  await old.close();
+  await open('n1', release);
+  await expect.poll(() => seen, { timeout: 10_000 }).toEqual(['a', 'b']);
+  expect(errors).toEqual([]);
 });
 
 it('refuses reads on the leader until its upgrade is committed', async () => {
