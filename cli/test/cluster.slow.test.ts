@@ -48,7 +48,7 @@ it('shows the members, and marks the list as old without a leader', async () => 
   const { cluster, b } = await twoNodes();
   expect(await b.run()).toMatchObject({
     code: 0,
-    out: expect.stringMatching(/^a +leader +running +0 +1 +\S+ ms$/m),
+    out: expect.stringMatching(/^a +leader +running +0 +1 \([\da-f]{8}\) +active +\S+ ms$/m),
   });
   const { node: version } = process.versions;
   expect((await b.run()).out).toContain(`Node.js  a ${version}, b ${version}\n`);
@@ -68,7 +68,7 @@ it('names the problems of other members, and accepts missing fields', async () =
     vi.spyOn(a.node, 'status').mockReturnValue({ ...status, members });
     return a.run();
   };
-  expect(await withMember({})).toMatchObject({ code: 0, out: expect.stringMatching(/^c +voter +running( +\?){3}$/m) });
+  expect(await withMember({})).toMatchObject({ code: 0, out: expect.stringMatching(/^c +voter +running( +\?){4}$/m) });
   expect(await withMember({ isReachable: false })).toMatchObject(failure(10, 'c is unreachable'));
   expect(await withMember({ halted: 'disk full' })).toMatchObject(failure(10, 'c: disk full'));
   expect(await withMember({ state: 'stale', problem: 'it hangs' })).toMatchObject(failure(10, 'because it hangs'));
@@ -77,9 +77,11 @@ it('names the problems of other members, and accepts missing fields', async () =
 
 it('shows for whom a deploy waits, and fails if the deploy has', async () => {
   const { a, b, start } = await twoNodes();
+  expect((await a.run()).out).toContain(`deploy   release 1 (${a.node.status().releaseId}) is complete\n`);
   await b.node.close();
   const upgraded = await start('b', { release: 2, tables: { ...tables, more: tables.jobs } });
-  const waiting = { code: 0, out: expect.stringContaining('deploy   release 2 waits until a stops\n') };
+  const { releaseId } = upgraded.node.status();
+  const waiting = { code: 0, out: expect.stringContaining(`deploy   release 2 (${releaseId}) waits until a stops\n`) };
   for (const { run } of [a, upgraded]) await expect.poll(() => run()).toMatchObject(waiting);
   expect(valuesIn(await a.run('--json'))).toMatchObject([{ activation: { awaited: ['a'] }, problems: [] }]);
 

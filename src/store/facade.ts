@@ -152,6 +152,9 @@ export { hashOfState, OldNodeWrites, snapshotOfLog } from './node/old-node-write
 export { sequencesToName } from '../log/system-catalog/environment.js';
 export { nodeFolderOf } from './node/node-folder-of.js';
 export { fieldNames, namesInAllReleases } from '../features/schema-changes/other-names.js';
+export { buildRequiredIndexes, enforceableIndexes } from '../features/schema-changes/required-indexes.js';
+export { releaseDigests } from '../codecs/schema-history/add-release.js';
+export type { Constraint } from '../codecs/schema/writer-note.js';
 export { storedRows } from '../features/schema-changes/stored-rows.js';
 export { STORE_PARTS } from './store-reader.js';
 export { watchSubscriptions } from '../features/subscriptions/subscription-status.js';

@@ -5,7 +5,7 @@ import { EXIT, Failure } from '../failure.js';
 import { printable, type Terminal } from './terminal.js';
 import { printTable } from './text-table.js';
 
-const HEADER = ['member', 'role', 'state', 'lag', 'release', 'clock'];
+const HEADER = ['member', 'role', 'state', 'lag', 'release', 'deploy', 'clock'];
 
 /** Prints the status. Fails if the node or another member does not work. */
 export async function printStatus(terminal: Terminal, status: ClusterStatus, isJson: boolean): Promise<void> {
@@ -36,11 +36,11 @@ function problemsOf(member: Omit<MemberStatus, 'isVoter'>): string[] {
 }
 
 function headLines(status: ClusterStatus): readonly string[] {
-  const { id, state, release, appliedIndex, leader, raft, members, hasCurrentMembers, activation } = status;
+  const { id, state, appliedIndex, leader, raft, members, hasCurrentMembers, activation } = status;
   const facts = {
-    node: `${id}, ${state}, release ${release}, applied index ${appliedIndex}`,
+    node: `${id}, ${state}, release ${releaseText(status)}, applied index ${appliedIndex}`,
     leader: leader ?? 'none',
-    deploy: activation && deployText(activation),
+    deploy: activation ? deployText(activation) : completedDeployText(status),
     'Node.js': nodeVersions(status),
     cluster: raft?.clusterId,
     raft: raft && `term ${raft.term}, last index ${raft.lastIndex}`,
@@ -54,7 +54,20 @@ function headLines(status: ClusterStatus): readonly string[] {
   return [...lines, '', ...(hasCurrentMembers ? [] : ['This is the last list from a leader. It may be out of date.'])];
 }
 
-function deployText({ release, state, awaited, problem }: NonNullable<ClusterStatus['activation']>): string {
+/** A node of memoir 0.14 reports only the number. */
+function releaseText({ release, releaseId }: Pick<MemberStatus, 'release' | 'releaseId'>): string {
+  return releaseId === undefined ? String(release ?? '?') : `${release} (${releaseId})`;
+}
+
+function completedDeployText(status: ClusterStatus): string | undefined {
+  const reachable = status.members.filter(({ isReachable }) => isReachable);
+  const isComplete = [status, ...reachable].every(({ releaseState }) => releaseState === 'active');
+  return isComplete && status.hasCurrentMembers ? `release ${releaseText(status)} is complete` : undefined;
+}
+
+function deployText(activation: NonNullable<ClusterStatus['activation']>): string {
+  const { state, awaited, problem } = activation;
+  const release = releaseText(activation);
   if (state === 'failed') return `release ${release} has failed: ${problem}`;
   if (state === 'running') return `release ${release} prepares the data`;
   return `release ${release} waits until ${awaited.join(', ')} ${awaited.length === 1 ? 'stops' : 'stop'}`;
@@ -66,9 +79,9 @@ function nodeVersions(status: ClusterStatus): string {
 }
 
 function rowOf(member: MemberStatus, leader: string | undefined): readonly string[] {
-  const { id, isVoter, isReachable, state, lag, release, clockSkewMs } = member;
+  const { id, isVoter, isReachable, state, lag, releaseState, clockSkewMs } = member;
   const role = isVoter ? 'voter' : 'non-voter';
   const clock = clockSkewMs === undefined ? undefined : `${clockSkewMs > 0 ? '+' : ''}${clockSkewMs} ms`;
-  const cells = [isReachable ? state : 'unreachable', lag, release, clock];
+  const cells = [isReachable ? state : 'unreachable', lag, releaseText(member), releaseState, clock];
   return [id, id === leader ? 'leader' : role, ...cells.map((cell) => String(cell ?? '?'))];
 }

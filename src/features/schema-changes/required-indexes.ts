@@ -8,7 +8,7 @@
 import { compileIndex } from '../../codecs/definitions/index-definition.js';
 import type { Releases } from '../../codecs/schema-history/releases.js';
 import { ResolvedDefinition, rootIdOf } from '../../codecs/schema-history/resolved-definition.js';
-import { idsOf, type SchemaIds } from '../../codecs/schema-history/schema-history.js';
+import { findIdentity, idsOf, type SchemaIds } from '../../codecs/schema-history/schema-history.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import type { Constraint, WriterNote } from '../../codecs/schema/writer-note.js';
 import { equalPlain } from '../../codecs/values/equality.js';
@@ -28,10 +28,15 @@ export function followRequiredIndexes(engine: Engine, releases: Releases, { writ
 }
 
 /** Gives each table the required indexes that it lacks, and removes earlier ones. They cannot be read. */
-export function buildRequiredIndexes(engine: Engine, releases: Releases): void {
+export function buildRequiredIndexes(
+  engine: Engine,
+  releases: Releases,
+  required = releases.requiredIndexes ?? [],
+  { skipsViolated = false } = {},
+): void {
   const record = releases.of();
   const own = plainIndexesOf(releases.own.writer!, record.ids);
-  const lacking = (releases.requiredIndexes ?? []).filter((one) => !own.some((index) => equalPlain(index, one)));
+  const lacking = required.filter((one) => !own.some((index) => equalPlain(index, one)));
   for (const schema of releases.own.tables) {
     const table = engine.tables.get(schema.name);
     if (table === undefined) continue;
@@ -44,10 +49,29 @@ export function buildRequiredIndexes(engine: Engine, releases: Releases): void {
       const spec = { ...rule, fields, unique: true, immutable: false, by: undefined, where: undefined };
       const build = new IndexBuild(createIndex(table, compileIndex(index.name, spec)), table, engine.version);
       build.completeAsConstraint();
-      builds.push(build);
+      if (!skipsViolated || !build.hasConflicts) builds.push(build);
     }
     if (builds.length + table.registry.builds.length > 0) table.registry.setIndexes(table.registry.all, builds);
   }
+}
+
+/**
+ * The unique indexes of this release that the log's release can enforce. They have the ids that the log knows, because
+ * the log has yet to record this release's renames.
+ */
+export function enforceableIndexes(releases: Releases): readonly Constraint[] {
+  const { writer, tables } = releases.own;
+  return writer!.constraints.flatMap((index) => {
+    const schema = tables.find(({ name }) => name === index.table);
+    if (schema === undefined || plainRuleOf(index) === undefined) return [];
+    const table = ResolvedDefinition.of(schema, 'tables', releases.of());
+    const stored = table.identity?.ids.map((id) => findIdentity(releases.found.history.tables, id)).findLast(Boolean);
+    const fields = index.fields.map((field) => {
+      const node = table.root.fields.get(field);
+      return (node && table.idsAt(node).find((id) => findIdentity(stored?.fields, id) !== undefined)) ?? field;
+    });
+    return { ...index, table: stored?.ids.at(-1) ?? index.table, fields };
+  });
 }
 
 /** A writer's unique indexes without functions, with ids in place of the names of tables and fields. */

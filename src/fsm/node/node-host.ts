@@ -8,7 +8,6 @@ import {
   type Abort,
   type LogPlan,
 } from '../../core/facade.js';
-import { hashOf } from '../../features/commands/plain-hash.js';
 import {
   closeOnError,
   memoryPlan,
@@ -17,7 +16,6 @@ import {
   ReplicatedStore,
   SwappableLog,
   type CloseOptions,
-  type FullParts,
   type SwappableLogParts,
 } from '../../store/facade.js';
 import { ANNOUNCEMENTS, type LocalConsensus } from './consensus.js';
@@ -25,6 +23,7 @@ import { Leadership } from './leader/leadership.js';
 import { ClusterPositions } from './member/cluster-positions.js';
 import { Freshness } from './member/freshness.js';
 import { Health } from './member/health.js';
+import { programOf, releaseIdOf, releaseStateOf } from './member/release.js';
 import { Reporter } from './member/reporter.js';
 import type { NodeSettings } from './node-settings.js';
 import { NO_LEADER, REPLACE } from './refusals.js';
@@ -82,8 +81,9 @@ export class NodeHost {
   /** The store also after it was given up. It then refuses all reads, and gets no batches. */
   opened!: ReplicatedStore;
   calls!: Calls;
-  /** A digest of what the schema of the batches does not record of a release: its number and its commands. */
+  /** See `programOf`. */
   program = '';
+  releaseId = '';
   /** Why there is no `store`. */
   unfit: MemoirError | undefined;
   /** The id of the leader; undefined if none is known. */
@@ -164,7 +164,8 @@ export class NodeHost {
     const { consensus, runtime, settings, appliedIndex } = this;
     const { nodeVersion } = runtime;
     const own = { id: consensus.id, ...(nodeVersion !== undefined && { nodeVersion }) };
-    return { ...own, ...this.health.status(), release: settings.release, appliedIndex };
+    const release = { release: settings.release, releaseId: this.releaseId, releaseState: releaseStateOf(this) };
+    return { ...own, ...this.health.status(), ...release, appliedIndex };
   }
 
   /** Resolves when the store has every batch that the cluster had committed before the call. */
@@ -305,7 +306,8 @@ export class NodeHost {
     this.opened.fail(this.unfit);
     this.store = undefined;
     this.changed.notify();
-    this.report(this.unfit);
+    // The last old node of a deploy can get the first batches of the new release while it closes.
+    if (!this.#isClosing) this.report(this.unfit);
   }
 
   close(options?: CloseOptions): Promise<void> {
@@ -353,6 +355,7 @@ export class NodeHost {
     this.store = this.opened = await ReplicatedStore.open(settings.forStore(), log, settings.plan, cluster);
     this.calls = new Calls(this, this.store);
     this.program = programOf(settings.release, this.store.parts);
+    this.releaseId = releaseIdOf(this.program, this.store.parts);
   }
 
   /** A store that the data do not fit never starts its subscriptions. */
@@ -438,9 +441,4 @@ export class NodeHost {
         .finally(() => this.#ended.abort());
     }
   }
-}
-
-function programOf(release: number, { settings }: FullParts): string {
-  const commands = Array.from(settings.commandInputs, ([name, { version, digest }]) => [name, [version, digest]]);
-  return `${release} ${hashOf(Object.fromEntries(commands))}`;
 }

@@ -36,9 +36,10 @@ import { Node } from './node.js';
  * leader. A node checks the data as `openStore` does, so the checks also cover the retained history and waiting timers
  * and deliveries.
  *
- * Even after `memoir plan` has passed, the old release can write data that the new release refuses, such as a row that
- * violates a new unique index. An upgraded node then reports the cause to `onError`. If no old node is left, the
- * cluster accepts no commands, but loses nothing.
+ * The old leader enforces the new unique indexes whose keys it can compute. But even after `memoir plan` has passed, it
+ * can write other data that the new release refuses. An upgraded node then reports the cause to `onError`, and
+ * `status().activation` has it on all nodes. If no old node is left, the cluster accepts no commands, but loses
+ * nothing.
  *
  * To recover, stop the deploy, and if all nodes are already upgraded, restart one node with the old release, which
  * becomes the leader. Correct the data through an old node, or correct the new release. Then restart the upgraded

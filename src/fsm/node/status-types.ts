@@ -19,6 +19,9 @@ export interface MemberStatus extends Member {
   readonly consumers?: Readonly<Record<string, number>>;
   /** The option `release` of the member. */
   readonly release?: number;
+  /** As in {@link NodeStatus}. Both are missing if the member runs memoir 0.14. */
+  readonly releaseId?: string;
+  readonly releaseState?: NodeStatus['releaseState'];
   /** Why the member has halted. */
   readonly halted?: string;
   /** The index before which `deleteHistory` has deleted the member's history; 0 if nothing was deleted. */
@@ -59,11 +62,22 @@ export interface NodeStatus {
   readonly leader: string | undefined;
   /** The option `release` of this node. */
   readonly release: number;
+  /** A digest of this node's definitions and of the option `release`. It differs between releases. */
+  readonly releaseId: string;
+  /**
+   * `active`: the deploy of this node's release is complete. `pending`: it is not, or the node has not caught up yet.
+   * `replaced`: a later deploy is complete, and this release leads again only if a majority of the voters runs it.
+   */
+  readonly releaseState: 'pending' | 'active' | 'replaced';
   /** Present while a member has other definitions than the log, as during a deploy. */
   readonly activation?: {
     /** The option `release` of that member. */
     readonly release: number;
-    /** `running`: a new leader prepares the data, and commands wait. `failed`: the data do not fit its release. */
+    readonly releaseId?: string;
+    /**
+     * `running`: a new leader prepares the data, and commands wait. `failed`: the data do not fit the release, so keep
+     * the `awaited` voters running; or the leader has a replaced release, and no other member can lead.
+     */
     readonly state: 'waiting' | 'running' | 'failed';
     /** The voters that still run the release of the log. The deploy is complete when they have stopped. */
     readonly awaited: readonly string[];

@@ -66,6 +66,17 @@ export const OF_NODES = [
     read: ofNode(({ release }) => release),
   },
   {
+    prometheus: 'memoir_node_release_active',
+    openTelemetry: 'memoir.node.release_active',
+    kind: 'gauge',
+    unit: '{node}',
+    help: '1 if the deploy of the release that the node runs is complete.',
+    read: ({ node }: MeasuredStats) =>
+      node === undefined
+        ? []
+        : [{ value: Number(node.releaseState === 'active'), labels: { release_id: node.releaseId } }],
+  },
+  {
     prometheus: 'memoir_node_certificate_expiry_timestamp_seconds',
     openTelemetry: 'memoir.node.certificate_expiry',
     kind: 'gauge',

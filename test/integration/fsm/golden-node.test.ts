@@ -7,6 +7,7 @@ import { listTimers } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/entries/log-file.js';
 import batches from '../../compatibility/golden/batch-entries-6.json' with { type: 'json' };
 import golden from '../../compatibility/golden/cluster-entries.json' with { type: 'json' };
+import deploys from '../../compatibility/golden/deploy-entries-6.json' with { type: 'json' };
 import { shared } from '../../compatibility/golden/generators/nodes/cluster.js';
 import { erasing } from '../../compatibility/golden/generators/nodes/erased-node.js';
 import { first, second } from '../../compatibility/golden/generators/nodes/node.js';
@@ -169,4 +170,19 @@ it.each([
     ack();
   });
   await until(() => expect(delivered).toEqual(['new']));
+});
+
+it.each([
+  ['entries', { entries: deploys.entries }],
+  ['snapshot', { snapshot: deploys.snapshot, entries: deploys.entries }],
+])('finds the ids of the active and the replaced release in the %s of a deploy', async (_, log) => {
+  const { open } = oldCluster(log, { members: ['a', 'b'], hasFolders: false });
+  const nodes = [await open('a', { ...ofBatches(), release: 2 }), await open('b', { ...ofBatches(), release: 1 })];
+  await nodes[0]!.waitForRelease();
+  await until(() =>
+    expect(nodes.map((node) => node.status())).toMatchObject([
+      { releaseId: deploys.releaseIds[1], releaseState: 'active' },
+      { releaseId: deploys.releaseIds[0], releaseState: 'replaced' },
+    ]),
+  );
 });

@@ -83,7 +83,7 @@ it('transfers, restores, removes, and shows a deploy', async () => {
   const deploy = (id: string) => nodes[id]!.stop('SIGTERM').then(() => start(id, 2));
   await deploy('a');
   await untilStatus('a', 0, { leader: 'b', activation: { awaited: ['b'] } });
-  expect((await memoir('cluster a/store')).out).toContain('release 2 waits until b stops');
+  expect((await memoir('cluster a/store')).out).toMatch(/release 2 \(\w{8}\) waits until b stops/);
   await deploy('b');
   await until(async () => expect(await untilStatus('b', 0, { release: 2 })).not.toHaveProperty('activation'));
 });

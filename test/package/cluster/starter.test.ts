@@ -189,6 +189,7 @@ async function rollOut(nodes: readonly Container[], base: Image): Promise<void> 
     expect((await node.status()).appliedIndex).toBeGreaterThanOrEqual(appliedIndex);
   }
   for (const node of nodes) await expect.poll(() => node.status(), PATIENTLY).not.toHaveProperty('activation');
+  await expectStatus(nodes, { releaseState: 'active' });
 }
 
 async function expectStatus(nodes: readonly Container[], wanted: object): Promise<void> {

@@ -1,7 +1,8 @@
 // What a node does from its election until it loses the leadership.
 //
 // While a voter with the release of the log can be reached, that voter leads. So a rolling deploy changes no data
-// until its last old voter has stopped, and rolling it back is safe until then.
+// until its last old voter has stopped, and rolling it back is safe until then. Once a deploy has replaced a release,
+// that release leads again only if a majority of the voters runs it.
 
 import {
   backoffMs,
@@ -13,7 +14,7 @@ import {
   type Abort,
   type Backoff,
 } from '../../../core/facade.js';
-import type { HistorySource, ReplicatedStore } from '../../../store/facade.js';
+import type { Constraint, HistorySource, ReplicatedStore } from '../../../store/facade.js';
 import { renewLineage } from '../history/replace-history.js';
 import { rebuildsOf } from '../member/node-rebuilds.js';
 import type { NodeHost } from '../node-host.js';
@@ -21,7 +22,9 @@ import { refused, wasNotRun } from '../refusals.js';
 import { encodeMessage, type Claim, type HistoryEnd } from '../replication/messages.js';
 import { sleep, Wakeup } from '../runtime.js';
 import type { NodeStatus } from '../status-types.js';
+import { Deploy } from './deploy.js';
 import { MemberReports, REPORT_MS, type Acknowledgement, type Report } from './member-reports.js';
+import { RequiredIndexes } from './required-indexes.js';
 
 /** How long a leader of another release waits for the first reports, and after an attempt to hand over, in ms. */
 const REPORTS_MS = 4 * REPORT_MS;
@@ -31,6 +34,10 @@ const SKEW_MS = 2 * REPORT_MS;
 
 /** The pauses after the leader has failed to prepare its store. */
 const RETRY: Backoff = { firstMs: REPORT_MS, maxMs: 60_000 };
+
+const REPLACED =
+  'a deploy has replaced the release of the leader. Restart the leader with the current release, ' +
+  'or roll back by starting its release on a majority of the voters';
 
 /** A history that the members are to store, so that they can switch to it. */
 export interface Offer extends HistoryEnd {
@@ -49,6 +56,8 @@ export class Leadership {
   /** Notified when a member reports that the list lacks. */
   readonly #listAgain: Wakeup;
   readonly #electedAt: number;
+  readonly #indexes = new RequiredIndexes();
+  readonly #inheritedIndexes: readonly Constraint[];
   #isPrepared = false;
   #isPaused = false;
   /** Why the leader takes no writes, if that is more than the time that it needs to prepare. */
@@ -63,6 +72,7 @@ export class Leadership {
   constructor(host: NodeHost) {
     this.#host = host;
     this.#electedAt = host.runtime.elapsed();
+    this.#inheritedIndexes = host.reporter.acknowledged?.indexes ?? [];
     this.members = new MemberReports(host.runtime);
     this.#listAgain = new Wakeup(host.runtime);
   }
@@ -109,6 +119,7 @@ export class Leadership {
     const host = this.#host;
     const isNew = !this.members.list.some(({ id }) => id === report.status.id);
     this.members.add(report, host.appliedIndex);
+    this.#enforceIndexes();
     const isAgreed = this.#compareClocks() === 'agreed';
     if (isNew) this.#listAgain.notify();
     host.changed.notify();
@@ -117,12 +128,14 @@ export class Leadership {
       ...this.clusterStatus(),
       entry: host.isReadable ? host.state.entry : 0,
       offer: this.offer?.id,
+      indexes: this.#isPrepared ? this.#indexes.all : this.#inheritedIndexes,
       notReady: isReady ? undefined : this.notReady().message,
+      isPreparing: !isReady && isAgreed && this.#problem === undefined,
     };
   }
 
   clusterStatus(): Pick<NodeStatus, 'members' | 'activation' | 'rebuilds'> {
-    const activation = this.#activation();
+    const activation = this.#deploy().activation(this.#problem);
     const rebuilds = rebuildsOf(this.#host);
     return {
       members: this.members.statuses(),
@@ -131,24 +144,19 @@ export class Leadership {
     };
   }
 
-  #activation(): NodeStatus['activation'] {
-    const reachable = this.members.all().filter(({ isReachable }) => isReachable);
-    const others = reachable.filter(({ hasLogRelease }) => hasLogRelease === false);
-    if (others.length === 0) return undefined;
-    const release = Math.max(...others.map(({ status }) => status!.release!));
-    const awaited = reachable.filter((one) => one.isVoter && one.hasLogRelease === true).map(({ id }) => id);
-    if (awaited.length > 0)
-      return {
-        release,
-        awaited,
-        state: 'waiting',
-        problem: `the release of the log still runs on ${awaited.join(', ')}`,
-      };
-    return {
-      release,
-      awaited,
-      ...(this.#problem ? { state: 'failed', problem: this.#problem } : { state: 'running' }),
-    };
+  #deploy(): Deploy {
+    return new Deploy(this.members.all(), this.#host.state);
+  }
+
+  /** Until the voters have reported, the indexes of the previous leader stay, so that an election leaves no gap. */
+  #enforceIndexes(): void {
+    const { store, releaseId, runtime } = this.#host;
+    if (store === undefined) return;
+    if (!this.#isPrepared) return this.#indexes.set(store.parts, []);
+    const isEarly = runtime.elapsed() - this.#electedAt < REPORTS_MS;
+    const awaitsReports = isEarly && this.members.voters.some(({ isReachable }) => !isReachable);
+    const inherited = awaitsReports ? this.#inheritedIndexes : [];
+    this.#indexes.set(store.parts, [...inherited, ...this.#deploy().indexesBeyond(releaseId)]);
   }
 
   /** A read barrier. The reads that arrive during one share the next. */
@@ -187,6 +195,7 @@ export class Leadership {
         const list = await host.consensus.members();
         const hasChanged = !equalPlain(list, this.members.list);
         this.members.list = list;
+        this.#enforceIndexes();
         if (hasChanged) host.announce();
         if (!(await this.#step())) await pause(this.ended, REPORT_MS);
       } catch {
@@ -211,6 +220,8 @@ export class Leadership {
       await host.changed.next(this.ended, REPORT_MS);
       return true;
     }
+    // A failure on the data stays visible while the leader tries again.
+    if (this.#failures === 0) this.#problem = undefined;
     if (host.upgrade.isDue && !(await this.#mayUpgrade())) return true;
     if (this.#compareClocks() !== 'agreed') return await host.changed.next(this.ended, REPORT_MS).then(() => true);
     if (!host.hasLogRelease && !(await this.#mayChangeRelease(store))) return true;
@@ -218,7 +229,9 @@ export class Leadership {
     await this.#onData(() => store.prepare());
     if (host.state.isRecovered === true) await this.#onData(() => renewLineage(host, this));
     await host.positions.addNames();
-    if (host.state.program !== host.program) await host.appender.append({ kind: 'deployed', program: host.program });
+    const { program, releaseId, state } = host;
+    if (state.program !== program || state.releaseId !== releaseId)
+      await host.appender.append({ kind: 'deployed', program, releaseId });
     this.#problem = undefined;
     this.#setPrepared(true);
     return true;
@@ -257,8 +270,17 @@ export class Leadership {
       this.members.voters.every(({ isReachable }) => isReachable) || this.#successors(true).length > 0;
     if (leftMs > 0 && !isKnown()) await host.changed.next(this.ended, leftMs);
     else if (this.#successors(true).length > 0) await this.#handOver(this.#successors(true));
+    else if (!this.#deploy().mayLead(host.releaseId)) await this.#giveWay();
     else return await this.#onData(() => store.checkFit()).then(() => true);
     return false;
+  }
+
+  /** Passes the leadership from a replaced release to any release that may lead, or waits for one. */
+  async #giveWay(): Promise<void> {
+    const successors = this.#successors(false);
+    if (successors.length > 0) return await this.#handOver(successors);
+    this.#problem = REPLACED;
+    await this.#host.changed.next(this.ended, REPORT_MS);
   }
 
   async #claim(): Promise<void> {
@@ -283,7 +305,12 @@ export class Leadership {
     // Before the upgrade, no member has the release of the log, although one with an empty folder reports that.
     if (needsLogRelease && this.#host.upgrade.isDue) return [];
     const others = this.members.voters.filter(({ id, isReachable }) => isReachable && id !== this.#host.consensus.id);
-    return others.filter((one) => one.canLead && (one.hasLogRelease || !needsLogRelease)).map(({ id }) => id);
+    const deploy = this.#deploy();
+    return others
+      .filter(
+        (one) => one.canLead && (one.hasLogRelease || (!needsLogRelease && deploy.mayLead(one.status?.releaseId))),
+      )
+      .map(({ id }) => id);
   }
 
   /** A library that cannot choose the successor may pick another node of the new release, which hands over again. */
@@ -320,6 +347,7 @@ export class Leadership {
   #setPrepared(isPrepared: boolean): void {
     const host = this.#host;
     this.#isPrepared = isPrepared && !this.ended.aborted;
+    this.#enforceIndexes();
     if (host.leadership !== this) return;
     host.store?.setLeading(this.#isPrepared, this.#mayFollowCrash);
     this.#mayFollowCrash &&= !this.#isPrepared;

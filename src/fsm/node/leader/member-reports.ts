@@ -1,3 +1,4 @@
+import type { Constraint } from '../../../store/facade.js';
 import type { Member } from '../consensus.js';
 import type { Runtime } from '../runtime.js';
 import type { MemberStatus, NodeStatus } from '../status-types.js';
@@ -19,6 +20,10 @@ export interface Report {
   readonly hasLogRelease: boolean;
   /** False while it closes, has halted, lacks batches, or cannot read the data. */
   readonly canLead: boolean;
+  /** Why the data do not fit its release. Members of memoir 0.14 send neither this nor `indexes`. */
+  readonly unfit?: string | undefined;
+  /** The unique indexes of its release, as long as the data fit that release. */
+  readonly indexes?: readonly Constraint[] | undefined;
   /** The id of the offer that it has answered, and why it has not stored that history, if so. */
   readonly answered?: { readonly id: string; readonly problem?: string } | undefined;
   /** Until the upgrade of a cluster that has replicated commands. */
@@ -36,6 +41,10 @@ export interface Acknowledgement extends Pick<NodeStatus, 'members' | 'activatio
   /** The id of the history that the member is to store. */
   readonly offer?: string | undefined;
   readonly notReady?: string | undefined;
+  /** True if the leader is not ready only because it is still upgrading or checking the data. */
+  readonly isPreparing?: boolean;
+  /** The unique indexes that the leader enforces for other releases. */
+  readonly indexes?: readonly Constraint[];
 }
 
 interface Received {

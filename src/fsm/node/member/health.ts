@@ -128,6 +128,7 @@ export class Health {
     if (known !== undefined) return known;
     if (leader === undefined) return 'it knows of no leader. It may be cut off from a majority, or was removed';
     if (freshness.hasStarted) return undefined;
-    return reporter.current === undefined ? `the leader ${leader} has not answered` : reporter.current.notReady;
+    if (reporter.current === undefined) return `the leader ${leader} has not answered`;
+    return reporter.current.isPreparing === true ? undefined : reporter.current.notReady;
   }
 }

@@ -1,5 +1,5 @@
 import { MemoirError, messageOf } from '../../../core/facade.js';
-import { copyHistory, type NodeFolder } from '../../../store/facade.js';
+import { copyHistory, enforceableIndexes, type NodeFolder } from '../../../store/facade.js';
 import { leaderHistory } from '../history/history-exchange.js';
 import { REPORT_MS, type Acknowledgement, type Report } from '../leader/member-reports.js';
 import type { NodeHost } from '../node-host.js';
@@ -52,6 +52,8 @@ export class Reporter {
       clock: host.runtime.clock(),
       hasLogRelease: host.hasLogRelease,
       canLead: store !== undefined && host.isRunning && !host.isClosing && host.folder.isCurrent,
+      unfit: host.unfit?.message,
+      indexes: store && enforceableIndexes(store.parts.settings.releases!),
       answered: this.#answered,
       old: upgrade.report(),
     });

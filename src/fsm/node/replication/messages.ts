@@ -69,8 +69,10 @@ export interface Replace extends HistoryEnd {
 /** Follows the batches with which a leader of another release has prepared the data. */
 export interface Deployed {
   readonly kind: 'deployed';
-  /** See `NodeHost.program`. */
+  /** See `programOf`. */
   readonly program: string;
+  /** Missing if the leader runs memoir 0.14. */
+  readonly releaseId?: string;
 }
 
 export interface DeleteHistory extends Deletion {

@@ -26,8 +26,11 @@ export interface ReplicatedState extends HistoryEnd {
   readonly earlier: readonly string[];
   /** That of the newest group. */
   readonly schema?: WrittenSchema | undefined;
-  /** That of the newest deploy. */
+  /** Those of the newest deploy. */
   readonly program?: string;
+  readonly releaseId?: string | undefined;
+  /** The ids of the releases that have led before that deploy. */
+  readonly replacedReleases?: readonly string[];
   /** The newest history that the members have prepared and switched to. */
   readonly replaced?: Pick<Replace, 'id' | 'lineage' | 'head'>;
   /** The newest erasure in this lineage, and the newest deletion of history. */
@@ -158,8 +161,11 @@ function changesOf(
       return { number: message.number, head: state.head + bodies.length, schema: message.schema ?? state.schema };
     case 'delete-history':
       return { deleted: { index: message.index, offset: message.offset, cleanFrom: message.cleanFrom, entry } };
-    case 'deployed':
-      return { number: message.number, program: message.program };
+    case 'deployed': {
+      const { number, program, releaseId } = message;
+      const earlier = [state.replacedReleases ?? [], state.releaseId ?? []].flat();
+      return { number, program, releaseId, replacedReleases: earlier.filter((id) => id !== releaseId) };
+    }
     case 'recover':
       return { isRecovered: true };
     case 'replace': {

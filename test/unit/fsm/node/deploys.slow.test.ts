@@ -89,7 +89,8 @@ it.each(['before', 'after'])('writes nothing if a row from %s the new nodes have
   const errors: unknown[] = [];
   const people = table(t.strict({ id: t.string, name: t.string }), {
     primaryKey: 'id',
-    indexes: { byName: { on: ['name'], unique: true } },
+    // The old leader cannot enforce an index with a function.
+    indexes: { byName: { by: ({ name }) => [name], unique: true } },
   });
   const strict = { tables: { ...tables, people }, onError: (error: unknown) => void errors.push(error) };
   const addTwin = () => run('n3', 'add', { id: 'twin', name: 'Ada' });
@@ -99,6 +100,9 @@ it.each(['before', 'after'])('writes nothing if a row from %s the new nodes have
   if (when === 'after') await addTwin();
   // The new nodes still vote.
   expect(await run('n3', 'count', 'x')).toMatchObject({ value: 2 });
+  await cluster.run(1000);
+  const failed = { state: 'failed', awaited: ['n3'], problem: expect.stringMatching(/keep n3 running.*Ada.*byName/) };
+  expect((await running('n3')).status().activation).toMatchObject(failed);
   cluster.crash('n3');
   await cluster.run(5000);
   await expect(run('n1', 'count', 'x', { timeoutMs: 2000 })).rejects.toMatchObject({ code: 'LogRefused' });

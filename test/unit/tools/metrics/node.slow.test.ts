@@ -45,7 +45,14 @@ it('reports the store, the node, and what is known of the members', async () => 
     { id: 'b', isVoter: true, isReachable: true, lag: 4, clockSkewMs: -1500 },
     { id: 'c', isVoter: true, isReachable: false },
   ];
-  const status = { ...node.status(), state: 'running', leader: 'b', appliedIndex: 9, members } as const;
+  const status = {
+    ...node.status(),
+    state: 'running',
+    leader: 'b',
+    releaseState: 'pending',
+    appliedIndex: 9,
+    members,
+  } as const;
   vi.spyOn(node, 'status').mockReturnValue({ ...status, certificateExpiresAt: 7000 });
   expect(text()).toContain('memoir_table_rows{table="jobs"} 1');
   expect(text().match(/^memoir_(node_(?!state)|member).*/gm)).toEqual([
@@ -53,6 +60,7 @@ it('reports the store, the node, and what is known of the members', async () => 
     'memoir_node_has_leader 1',
     'memoir_node_applied_index 9',
     'memoir_node_release 1',
+    `memoir_node_release_active{release_id="${status.releaseId}"} 0`,
     'memoir_node_certificate_expiry_timestamp_seconds 7',
     'memoir_member_reachable{member="b"} 1',
     'memoir_member_reachable{member="c"} 0',
@@ -64,6 +72,7 @@ it('reports the store, the node, and what is known of the members', async () => 
 it('omits the members without a leader', async () => {
   const { cluster, text } = await start();
   await expect.poll(text).toContain('memoir_member_reachable');
+  expect(text()).toMatch(/^memoir_node_release_active\{release_id="[\da-f]{8}"\} 1$/m);
   cluster.elect(undefined);
   expect(text()).toContain('memoir_node_has_leader 0');
   expect(text()).not.toContain('memoir_member');

@@ -35,3 +35,22 @@ it('does not get the leadership back while it closes', async () => {
   expect(await second.run('count', null)).toMatchObject({ value: 2n });
   expect([returned, cluster.leader]).toEqual([[], 'n2']);
 });
+
+it('reports nothing if it gets batches of the new release while it closes', async () => {
+  const { cluster, open, errors } = testCluster();
+  const written = Promise.withResolvers<unknown>();
+  const old = await open(
+    'n1',
+    v1,
+    afterTransfers(cluster.member('n1'), () => written.promise),
+  );
+  await old.run('count', null);
+  const node = await open('n2', v2);
+  await expect.poll(() => node.status().activation?.awaited).toEqual(['n1']);
+  const closed = old.close();
+  await node.run('add', { id: 'a', name: 'a', urgent: true });
+  await expect.poll(() => old.status().problem).toContain('do not fit');
+  written.resolve(undefined);
+  await closed;
+  expect(errors).toEqual([]);
+});

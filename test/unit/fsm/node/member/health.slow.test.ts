@@ -38,6 +38,23 @@ it('says why it cannot start, and warns once if that lasts', async () => {
   expect(node.status()).not.toHaveProperty('problem');
 });
 
+it('does not warn while it waits for a leader that is preparing the data', async () => {
+  const { cluster, open, errors } = testCluster();
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance', 'Date'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const prepared = Promise.withResolvers<void>();
+  const node = await open('n1', v1, {
+    async start(listener) {
+      const consensus = await cluster.member('n1').start(listener);
+      return { ...consensus, propose: (data) => prepared.promise.then(() => consensus.propose(data)) };
+    },
+  });
+  await vi.advanceTimersByTimeAsync(20_000);
+  expect([node.status().state, errors]).toEqual(['starting', []]);
+  prepared.resolve();
+  await node.waitForRelease();
+});
+
 it('is stale while its disk is stalled, even as the leader, and reports each stall once', async () => {
   const { node, errors, pass } = await start();
   const stale = { state: 'stale', problem: 'the disk hangs' };

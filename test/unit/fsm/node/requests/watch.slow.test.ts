@@ -4,10 +4,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 
 import type { ConsensusPlan, Watched } from '../../../../../src/entries/fsm.js';
-import { projection } from '../../../../../src/entries/index.js';
+import { projection, table } from '../../../../../src/entries/index.js';
 import { recoveryEntry } from '../../../../../src/entries/internal.js';
 import { fileLog } from '../../../../../src/entries/log-file.js';
-import { testCluster, v1, v2, type TestNode } from '../../../../support/state-machines/nodes.js';
+import { Job, testCluster, v1, v2, type TestNode } from '../../../../support/state-machines/nodes.js';
 
 type View = ReturnType<TestNode['store']['now']>;
 
@@ -261,7 +261,9 @@ it('fails a waiting watch when the data no longer fit the release of its node', 
   const { open } = testCluster();
   const old = await open('n1');
   await old.run('add', job('a'));
-  const node = await open('n2', v2);
+  // The old leader cannot enforce an index with a function.
+  const jobs = table(Job, { primaryKey: 'id', indexes: { byName: { by: ({ name }) => [name], unique: true } } });
+  const node = await open('n2', { ...v1, tables: { jobs } });
   const { answer } = await waiting(node, size, (await node.watch(size)).index);
   const failed = expect(answer).rejects.toMatchObject({ reason: 'ReleaseDiffers' });
   await old.run('add', { ...job('a'), id: 'twin' });
