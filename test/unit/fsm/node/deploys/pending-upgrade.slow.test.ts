@@ -51,6 +51,7 @@ it.each([
   await add(old, 'a');
   const node = await open('n2', release);
   await add(node, 'b');
+  await expect.poll(() => node.status().state).toBe('running');
   const seen: unknown[] = [];
   node.store.changes({ tables: ['tokens'], initial: true }).subscribe({
     next({ marker, changes, ack }) {
@@ -60,8 +61,11 @@ it.each([
     },
     error: (thrown: unknown) => seen.push(thrown),
   });
-  for (let i = 0; i < 20; i++) await node.run('count', null);
-  await expect.poll(() => node.status().activation?.awaited).toEqual(['n1']);
+  // Each report takes a turn of the event loop, in which the subscription tries to load.
+  for (let i = 0; i < 3; i++) {
+    const { index } = await node.run('count', null);
+    await expect.poll(() => old.status().members.at(-1)?.appliedIndex).toBe(index);
+  }
   expect(seen).toEqual([]);
   await old.close();
   await open('n1', release);

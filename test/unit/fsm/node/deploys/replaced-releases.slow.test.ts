@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 
 import { commandOn } from '../../../../../src/entries/commands.js';
 import { table } from '../../../../../src/entries/index.js';
-import { commands, tables } from '../../../../support/state-machines/batch-nodes.js';
+import { commands, definitions, tables } from '../../../../support/state-machines/batch-nodes.js';
 import { deployingWorld } from '../../../../support/state-machines/deploys.js';
 import { testCluster, v1, v2 } from '../../../../support/state-machines/nodes.js';
 
@@ -47,14 +47,22 @@ describe.each<[string, (version: number) => object]>([
   });
 
   it('do not let the replaced one lead during the next deploy', async () => {
-    const { cluster, restart, leading, running, run, errors } = await withLeftover();
-    await restart('n2', 3);
-    // n2 misses entries, so n1 wins the election.
-    cluster.crash('n2');
-    await run('n1', 'count', 'x');
-    cluster.crash('n3');
-    await running('n2');
-    expect([await leading(), cluster.leader, errors]).toEqual([3, 'n2', []]);
+    const { cluster, open, errors } = testCluster();
+    const start = (id: string, version: number) => open(id, { ...definitions, ...releaseOf(version) });
+    const first = await start('n1', 1);
+    await first.run('count', 'x');
+    const [second, third] = [await start('n2', 2), await start('n3', 2)];
+    await first.close();
+    await second.waitForRelease();
+    await (await start('n1', 1)).read(() => undefined);
+    await second.close();
+    const upgraded = await start('n2', 3);
+    await upgraded.read(() => undefined);
+    await third.waitForRelease();
+    // The next member after n3 is n1.
+    await third.close();
+    const { value } = await upgraded.run('version', null, { timeoutMs: 60_000 });
+    expect([value, cluster.leader, errors]).toEqual([3, 'n2', []]);
   });
 
   it('tell a node with an empty disk that its release is replaced', async () => {
