@@ -46,9 +46,10 @@ it.each([
   ['a data upgrade', next],
   ['a new projection', { ...v1, projections: [copies] }],
 ])('lets the load of a subscription wait for %s, and reports nothing', async (_, release) => {
-  const { open, errors } = testCluster();
-  const old = await open('n1');
-  await add(old, 'a');
+  const { open, errors } = testCluster({ hasFolders: true });
+  const [old, follower] = [await open('n1'), await open('n2')];
+  await add(follower, 'a');
+  await follower.close();
   const node = await open('n2', release);
   await add(node, 'b');
   await expect.poll(() => node.status().state).toBe('running');
@@ -63,13 +64,13 @@ it.each([
   });
   // Each report takes a turn of the event loop, in which the subscription tries to load.
   for (let i = 0; i < 3; i++) {
-    const { index } = await node.run('count', null);
+    const { index } = await add(node, `job ${i}`);
     await expect.poll(() => old.status().members.at(-1)?.appliedIndex).toBe(index);
   }
-  expect(seen).toEqual([]);
+  expect([seen, errors]).toEqual([[], []]);
   await old.close();
   await open('n1', release);
-  await expect.poll(() => seen, { timeout: 10_000 }).toEqual(['a', 'b']);
+  await expect.poll(() => seen, { timeout: 10_000 }).toEqual(['a', 'b', 'job 0', 'job 1', 'job 2']);
   expect(errors).toEqual([]);
 });
 
