@@ -35,7 +35,7 @@ export class EvolvingProgram {
   release = 1;
   #fields = ['f1'];
   /** Fields that were added with a default. */
-  #added: string[] = [];
+  readonly #added: string[] = [];
   #table = 'items1';
   #tag = 'tag1';
   #steps = 0;
@@ -67,7 +67,7 @@ export class EvolvingProgram {
       this.#options.fields = Object.fromEntries(added.map((one) => [one, { default: `default ${release}` }]));
     } else if (change === 'drop a field' && first !== undefined) {
       this.#fields.shift();
-      this.#rows = this.#rows.map(({ [first]: _, ...rest }) => rest);
+      for (const row of this.#rows) Reflect.deleteProperty(row, first);
       this.#options.drop = [`${this.#table}.${first}`];
     } else if (change === 'add a step') {
       this.#steps++;

@@ -123,7 +123,7 @@ it('runs, and continues its streams, if only the batches that it has missed make
         named.push(message.offset);
         message.ack();
       },
-      error: (error: never) => errors.push(error),
+      error: (error: (typeof errors)[number]) => errors.push(error),
     });
   follow(first);
   for (const id of ['a', 'b']) await first.run('add', { id, name: 'same' });
