@@ -1,13 +1,4 @@
-import {
-  Cancellation,
-  detached,
-  MemoirError,
-  messageOf,
-  SerialQueue,
-  unlessAborted,
-  type Abort,
-  type LogPlan,
-} from '../../core/facade.js';
+import { Cancellation, detached, MemoirError, messageOf, unlessAborted, type LogPlan } from '../../core/facade.js';
 import {
   closeOnError,
   nodeFolderOf,
@@ -17,25 +8,24 @@ import {
   type CloseOptions,
   type SwappableLogParts,
 } from '../../store/facade.js';
-import { ANNOUNCEMENTS, type LocalConsensus } from './consensus.js';
+import { ANNOUNCEMENTS } from './consensus.js';
 import { Leadership } from './leader/leadership.js';
 import { ClusterPositions } from './member/cluster-positions.js';
-import { Freshness } from './member/freshness.js';
 import { Health } from './member/health.js';
 import { programOf, releaseIdOf, releaseStateOf } from './member/release.js';
 import { Reporter } from './member/reporter.js';
 import type { NodeSettings } from './node-settings.js';
+import { NodeState } from './node-state.js';
 import { NO_LEADER, REPLACE } from './refusals.js';
 import { Appender } from './replication/appender.js';
 import { Applier } from './replication/applier.js';
 import { Compaction } from './replication/compaction.js';
 import { FolderFollower } from './replication/folder-follower.js';
-import { Fence, type ReplicatedState } from './replication/replicated-state.js';
 import { Calls } from './requests/calls.js';
 import { Forwarder } from './requests/forwarder.js';
 import { ConfirmedReads } from './requests/reads.js';
 import { respondTo } from './requests/respond.js';
-import { Deadline, runtimeUntil, Wakeup, type Runtime } from './runtime.js';
+import { Deadline } from './runtime.js';
 import type { MemberStatus, NodeStatus } from './status-types.js';
 
 import type { Subscription } from 'rxjs';
@@ -47,19 +37,8 @@ const FATAL: readonly string[] = ['DefinitionInvalid', 'OptionInvalid', 'Damaged
 /** How long `close` waits for the calls that are under way, in ms. */
 const DRAIN_MS = 3000;
 
-/** Has the state that the parts of a node share, and starts and stops them. They import it only as a type. */
-export class NodeHost {
-  readonly settings: NodeSettings;
-  readonly runtime: Runtime;
-  /** Distinguishes this process from earlier ones of the same member. */
-  readonly process: string;
-  readonly closed = new Cancellation();
-  /** Notified when entries were applied, and when anything else here has changed. */
-  readonly changed: Wakeup;
-  /** Notified when the leader may answer differently, so that reports and refused requests are repeated early. */
-  readonly askAgain: Wakeup;
-  readonly freshness: Freshness;
-  readonly fence = new Fence();
+/** Makes the parts of a node, connects them, and starts and stops them. None of them knows this class. */
+export class NodeHost extends NodeState {
   readonly appender = new Appender(this);
   readonly applier = new Applier(this);
   readonly folder = new FolderFollower(this);
@@ -69,47 +48,17 @@ export class NodeHost {
   readonly compaction = new Compaction(this);
   readonly health = new Health(this);
   readonly upgrade = new Upgrade(this);
-  readonly positions: ClusterPositions;
-  /** Serializes the work on the leader's copy of a history. */
-  readonly copies = new SerialQueue();
-  log!: SwappableLog;
-  consensus!: LocalConsensus;
-  isConnected = false;
-  /** Undefined if the data do not fit this release. The node then still stores entries, and votes. */
-  store: ReplicatedStore | undefined;
-  /** The store also after it was given up. It then refuses all reads, and gets no batches. */
-  opened!: ReplicatedStore;
+  readonly positions = new ClusterPositions(this);
   calls!: Calls;
-  /** See `programOf`. */
-  program = '';
-  releaseId = '';
-  /** Why there is no `store`. */
-  unfit: MemoirError | undefined;
-  /** The id of the leader; undefined if none is known. */
-  leader: string | undefined;
-  /** Aborts when that changes, or the node closes. */
-  leaderChange = new Cancellation();
   /** Undefined unless this node leads. */
   leadership: Leadership | undefined;
-  halted: MemoirError | undefined;
   /** The calls of the program that have not ended. */
   #openCalls = 0;
   /** True once new calls are refused. Effects and subscribers can still run commands until they have finished. */
   #isClosing = false;
-  readonly #ended = new Cancellation();
   #background: Promise<unknown> | undefined;
   #announcements: Subscription | undefined;
   #closing: Promise<void> | undefined;
-
-  private constructor(settings: NodeSettings) {
-    this.settings = settings;
-    this.runtime = runtimeUntil(this.#ended, settings.runtime);
-    this.process = this.runtime.randomId();
-    this.changed = new Wakeup(this.runtime);
-    this.askAgain = new Wakeup(this.runtime);
-    this.freshness = new Freshness(this.runtime, () => this.askAgain.notify());
-    this.positions = new ClusterPositions(this);
-  }
 
   static async open(settings: NodeSettings): Promise<NodeHost> {
     const host = new NodeHost(settings);
@@ -118,47 +67,18 @@ export class NodeHost {
     return host;
   }
 
-  get state(): ReplicatedState {
-    return this.fence.state;
-  }
-
-  get isClosed(): boolean {
-    return this.closed.aborted;
-  }
-
-  /** True from the moment that `close` refuses new calls. */
   get isClosing(): boolean {
     return this.#isClosing;
-  }
-
-  get isRunning(): boolean {
-    return !this.isClosed && this.halted === undefined;
   }
 
   get isLeader(): boolean {
     return this.leadership !== undefined;
   }
 
-  /** The index of the newest batch in the store. */
-  get appliedIndex(): number {
-    return this.opened.parts.log.head + this.opened.indexBase;
-  }
-
-  /** False before the first claim and during a recovery, while the lineage or the indexes may yet change. */
-  get isReadable(): boolean {
-    return this.state.term > 0 && this.state.isRecovered !== true;
-  }
-
-  /** True if the last leader that has prepared the data had the definitions, commands and `release` of this node. */
-  get hasLogRelease(): boolean {
-    return this.store?.hasLogRelease === true && (this.state.program ?? this.program) === this.program;
-  }
-
   get members(): readonly MemberStatus[] {
     return this.leadership?.members.statuses() ?? this.reporter.acknowledged?.members ?? [];
   }
 
-  /** What this node shows of itself, and tells the leader. */
   ownStatus(): Omit<NodeStatus, 'leader' | 'members'> {
     const { consensus, runtime, settings, appliedIndex } = this;
     const { nodeVersion } = runtime;
@@ -167,22 +87,10 @@ export class NodeHost {
     return { ...own, ...this.health.status(), ...release, appliedIndex };
   }
 
-  /** Resolves when the store has every batch that the cluster had committed before the call. */
   readonly sync = async (): Promise<void> => {
     using deadline = new Deadline(this.runtime);
     await this.reads.catchUp(deadline);
   };
-
-  /** Resolves when the node has caught up once, has stopped, or the signal aborts. */
-  async whenStarted(signal?: Abort): Promise<void> {
-    await this.until(() => this.freshness.hasStarted, signal).catch(() => undefined);
-  }
-
-  /** @throws `LogRefused` if the data do not fit this release */
-  openStore(): ReplicatedStore {
-    if (this.store === undefined) throw this.unfit!;
-    return this.store;
-  }
 
   /** @throws `LogRefused` on another node, naming the leader */
   leading(): Leadership {
@@ -190,19 +98,12 @@ export class NodeHost {
     return this.leadership;
   }
 
-  notLeader(): MemoirError {
-    const message = `only the leader can do this, which is ${this.leader ?? 'not elected yet'}`;
-    return this.halted ?? new MemoirError('LogRefused', message, { reason: 'NoLeader' });
-  }
-
-  /** Why the store takes no transactions; undefined if it does. */
   readonly refusal = (): MemoirError | undefined => {
     const { leadership } = this;
     if (leadership === undefined || this.halted !== undefined) return this.notLeader();
     return leadership.isWritable ? undefined : leadership.notReady();
   };
 
-  /** What keeps this member from following its leader. It completes "…, because". */
   problem(): string | undefined {
     const failure = this.halted ?? this.unfit;
     if (failure !== undefined) return failure.message;
@@ -210,23 +111,6 @@ export class NodeHost {
     return this.leader === undefined ? NO_LEADER : undefined;
   }
 
-  /** @throws `StoreClosed`; `LogRefused` if the node has halted */
-  checkRunning(): void {
-    if (this.isClosed) throw new MemoirError('StoreClosed', 'the node is closed');
-    if (this.halted !== undefined) throw this.halted;
-  }
-
-  /** Waits until a condition holds. Resolves with false if the signal aborts first. @throws as `checkRunning` */
-  async until(condition: () => boolean, signal: Abort | undefined): Promise<boolean> {
-    for (;;) {
-      this.checkRunning();
-      if (condition()) return true;
-      if (signal?.aborted === true) return false;
-      await this.changed.next(signal);
-    }
-  }
-
-  /** `close` waits for the call until `endCall`. @throws `StoreClosed` */
   beginCall(): void {
     if (this.#isClosing) throw new MemoirError('StoreClosed', 'the node is closed');
     this.#openCalls++;
@@ -240,22 +124,6 @@ export class NodeHost {
     return respondTo(this, request);
   }
 
-  report(error: unknown): void {
-    try {
-      this.settings.onError(error);
-    } catch {
-      // There is nowhere to report an error that `onError` itself throws.
-    }
-  }
-
-  /** Wakes the calls that wait for this leader. Members in other processes find out by asking again. */
-  announce(): void {
-    this.consensus[ANNOUNCEMENTS]?.next();
-    this.askAgain.notify();
-    this.changed.notify();
-  }
-
-  /** Call it when the node has every entry that the leader had a moment ago. */
   onCaughtUp(): void {
     const hadStarted = this.freshness.hasStarted;
     if (this.folder.isStoreBehind) return this.folder.reloadIfBehind();
@@ -268,7 +136,6 @@ export class NodeHost {
     this.halt(new MemoirError('LineageChanged', `its folder is of another cluster. ${REPLACE}. ${advice}`));
   }
 
-  /** @param at when the request was sent that the leader has answered with this entry */
   onLeaderEntry(entry: number, at: number): void {
     if (entry === 0) return;
     // A folder that is ahead of the log is no reason to wait, but one of another cluster is.
@@ -278,7 +145,6 @@ export class NodeHost {
     this.onProgress();
   }
 
-  /** Call it when entries were applied, or the folder has got batches. */
   onProgress(): void {
     const { freshness, folder, state } = this;
     if (folder.isCurrent && !folder.isOfOtherLineage && !folder.isStoreBehind) freshness.onApplied(state.entry);
@@ -297,7 +163,6 @@ export class NodeHost {
     this.report(this.halted);
   }
 
-  /** Stops the store of a node whose release cannot read the data. */
   giveUpStore(cause: unknown): void {
     const message = `the data do not fit the release of this node, which only stores them now: ${messageOf(cause)}`;
     this.unfit = new MemoirError('LogRefused', message, { reason: 'ReleaseDiffers', cause });
@@ -437,7 +302,7 @@ export class NodeHost {
       await this.opened
         .close()
         .finally(() => this.log.close())
-        .finally(() => this.#ended.abort());
+        .finally(() => this.ended.abort());
     }
   }
 }

@@ -3,19 +3,13 @@ import type { EncodedCall } from '../../features/commands/command-runner.js';
 import type { Call } from '../../features/commands/run-once.js';
 import type { ReadableStore } from '../../store/facade.js';
 import type { NodeHost } from './node-host.js';
-import type { BuiltInInput, CallOutcome } from './requests/calls.js';
+import type { BuiltInInput, CallOutcome, CheckedInput } from './requests/calls.js';
 import { runOnLeader } from './requests/run-command.js';
 import type { Deadlines } from './runtime.js';
 import type { NodeStatus } from './status-types.js';
 
 /** The key of the `NodeInternals` of a node. */
 export const NODE = Symbol.for('memoir.node');
-
-/** An input that a server has checked, and its version if that is not the current one. */
-export interface CheckedInput {
-  readonly input: unknown;
-  readonly version?: number;
-}
 
 /** What `serve` needs of a node. */
 export interface NodeInternals {

@@ -113,6 +113,21 @@ it('every import of src keeps to the layers', () => {
   expect(imports.filter(([, , problem]) => problem !== undefined)).toEqual([]);
 });
 
+/** The modules that lead to a circle of imports: those that remain when all others are removed, leaves first. */
+function inCircles(all: typeof modules): string[] {
+  const names = new Set(all.map(({ name }) => name));
+  const rest = all.filter(({ imports }) => imports.some((to) => names.has(to)));
+  return rest.length === all.length ? [...names] : inCircles(rest);
+}
+
+it('no files of src import each other in a circle, not even for types', () => {
+  expect(inCircles(modules)).toEqual([]);
+  const withHost = modules.map((one) =>
+    one.name === 'fsm/node/member/health' ? { ...one, imports: ['fsm/node/node-host'] } : one,
+  );
+  expect(inCircles(withHost)).toContain('fsm/node/member/health');
+});
+
 it.each([
   ['log/a', 'txn/a', 'a later layer'],
   ['txn/a', 'storage/blocks/a', 'a later layer'],

@@ -8,10 +8,18 @@ import {
 } from '../../../store/facade.js';
 import type { Leadership } from '../leader/leadership.js';
 import { REPORT_MS } from '../leader/member-reports.js';
-import type { NodeHost } from '../node-host.js';
+import type { NodeState } from '../node-state.js';
+import type { ConfirmedReads } from '../requests/reads.js';
 import { Deadline } from '../runtime.js';
-import { whenRemoved } from './removals.js';
-import { checkAllRun, checkFor, replaceHistory, withCopy } from './replace-history.js';
+import { whenRemoved, type RemovalsHost } from './removals.js';
+import { checkAllRun, checkFor, replaceHistory, withCopy, type ReplacementHost } from './replace-history.js';
+
+type ErasureHost = ReplacementHost &
+  RemovalsHost &
+  Pick<NodeState, 'consensus' | 'openStore' | 'runtime' | 'until'> & {
+    readonly reads: Pick<ConfirmedReads, 'catchUp'>;
+    leading(): Leadership;
+  };
 
 /** The arguments for one `store.erase`. */
 interface Target {
@@ -33,7 +41,7 @@ const NOT_REACHED = [
 ];
 
 /** Implements `node.erase`. Returns a receipt for a row, and a list of receipts for a list of rows. */
-export async function eraseOnMembers(host: NodeHost, rows: unknown, options: object, deadline: Abort) {
+export async function eraseOnMembers(host: ErasureHost, rows: unknown, options: object, deadline: Abort) {
   const targets = targetsOf(copyGraph(rows), copyGraph(options));
   await host.reads.catchUp(deadline, NOT_DONE);
   const leadership = host.leading();
@@ -71,7 +79,7 @@ export async function eraseOnMembers(host: NodeHost, rows: unknown, options: obj
 }
 
 /** Waits briefly, since a new leader has no reports yet. */
-async function requireAllMembers(host: NodeHost, { members }: Leadership): Promise<void> {
+async function requireAllMembers(host: ErasureHost, { members }: Leadership): Promise<void> {
   using patience = new Deadline(host.runtime, { timeoutMs: 4 * REPORT_MS });
   members.list = await host.consensus.members();
   await host.until(() => members.all().every(({ isReachable }) => isReachable), patience);

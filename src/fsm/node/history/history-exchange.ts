@@ -2,25 +2,34 @@
 
 import { MemoirError } from '../../../core/facade.js';
 import type { HistoryPart, HistorySource } from '../../../store/facade.js';
-import type { Offer } from '../leader/leadership.js';
-import type { NodeHost } from '../node-host.js';
+import type { NodeState } from '../node-state.js';
 import { refused } from '../refusals.js';
 import type { FolderListing, ListedHistory } from '../replication/cluster-snapshot.js';
-import { askLeader } from '../requests/requests.js';
+import type { HistoryEnd } from '../replication/messages.js';
+import type { Source, HistoryRequests } from '../requests/request-types.js';
+import { askLeader, type RequestHost } from '../requests/requests.js';
+
+export type ExchangeHost = RequestHost &
+  Pick<NodeState, 'consensus' | 'log' | 'process'> & {
+    readonly folder: {
+      readonly isCurrent: boolean;
+      readonly isOfOtherLineage: boolean;
+      list(): Promise<FolderListing>;
+    };
+    readonly leadership: { readonly offer: Offer | undefined } | undefined;
+  };
+
+/** A history that the members are to store, so that they can switch to it. */
+export interface Offer extends HistoryEnd {
+  readonly id: string;
+  readonly history: HistorySource;
+}
 
 /** The most attempts at each request for a chunk. */
 const ATTEMPTS = 5;
 
-/** Identifies a history. It changes with the leader's process, and when its folder is swapped. */
-type Source = string;
-
-export interface HistoryRequests {
-  readonly 'list-history': [{ readonly offer?: string }, { readonly source: Source; readonly listing: FolderListing }];
-  readonly 'read-history': [{ readonly source: Source; readonly part: HistoryPart; readonly at: number }, Uint8Array];
-}
-
 /** @param offer the id of an offer; default: the leader's folder */
-export async function leaderHistory(host: NodeHost, offer?: string): Promise<ListedHistory> {
+export async function leaderHistory(host: ExchangeHost, offer?: string): Promise<ListedHistory> {
   const { source, listing } = await askLeader(host, 'list-history', offer === undefined ? {} : { offer });
   const read = async (part: HistoryPart, at: number, attempt = 1): Promise<Uint8Array> => {
     try {
@@ -35,7 +44,10 @@ export async function leaderHistory(host: NodeHost, offer?: string): Promise<Lis
   return { listing, read };
 }
 
-export async function listHistory(host: NodeHost, id: string | undefined): Promise<HistoryRequests['list-history'][1]> {
+export async function listHistory(
+  host: ExchangeHost,
+  id: string | undefined,
+): Promise<HistoryRequests['list-history'][1]> {
   if (id === undefined) {
     await host.consensus.readBarrier();
     if (!host.folder.isCurrent || host.folder.isOfOtherLineage) throw refused('the leader has not caught up');
@@ -45,7 +57,10 @@ export async function listHistory(host: NodeHost, id: string | undefined): Promi
   return { source: id, listing: { ...(await history.list()), lineage, head, schema: undefined, erased: undefined } };
 }
 
-export async function serveHistory(host: NodeHost, request: HistoryRequests['read-history'][0]): Promise<Uint8Array> {
+export async function serveHistory(
+  host: ExchangeHost,
+  request: HistoryRequests['read-history'][0],
+): Promise<Uint8Array> {
   const historyNow = (): HistorySource =>
     request.source === folderSource(host) ? host.log.source : offerOf(host, request.source).history;
   const bytes = await historyNow().read(request.part, request.at);
@@ -54,11 +69,11 @@ export async function serveHistory(host: NodeHost, request: HistoryRequests['rea
   return bytes;
 }
 
-function folderSource({ process, log }: NodeHost): Source {
+function folderSource({ process, log }: ExchangeHost): Source {
   return `${process} ${log.version}`;
 }
 
-function offerOf({ leadership }: NodeHost, id: string): Offer {
+function offerOf({ leadership }: ExchangeHost, id: string): Offer {
   const offer = leadership?.offer;
   if (offer?.id !== id) throw refused('the leader no longer has that history');
   return offer;

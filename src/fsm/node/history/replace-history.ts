@@ -12,12 +12,41 @@ import {
   type ReadableLog,
 } from '../../../store/facade.js';
 import { readAll } from '../../replicated-fsm.js';
-import type { Leadership } from '../leader/leadership.js';
-import { REPORT_MS, type ReportedMember } from '../leader/member-reports.js';
-import type { NodeHost } from '../node-host.js';
+import { REPORT_MS, type ReportedMember, type MemberReports } from '../leader/member-reports.js';
+import type { ClusterPositions } from '../member/cluster-positions.js';
+import type { NodeState } from '../node-state.js';
 import { failureAfter, refused } from '../refusals.js';
+import type { Appender } from '../replication/appender.js';
+import type { FolderFollower } from '../replication/folder-follower.js';
 import type { Replace } from '../replication/messages.js';
 import { newestPart } from '../replication/cluster-snapshot.js';
+import type { Offer } from './history-exchange.js';
+
+export type ReplacementHost = Pick<
+  NodeState,
+  | 'announce'
+  | 'appliedIndex'
+  | 'changed'
+  | 'checkRunning'
+  | 'consensus'
+  | 'copies'
+  | 'log'
+  | 'runtime'
+  | 'settings'
+  | 'until'
+> & {
+  readonly appender: Pick<Appender, 'append'>;
+  readonly folder: Pick<FolderFollower, 'isCurrent'>;
+  readonly positions: Pick<ClusterPositions, 'records' | 'textAfter'>;
+};
+
+/** What a replacement needs of the leader's term. */
+interface Leading {
+  readonly members: Pick<MemberReports, 'all'>;
+  readonly ended: Abort;
+  offer: Offer | undefined;
+  pause<A>(work: () => Promise<A>, deadline: Abort): Promise<A>;
+}
 
 export interface Replacement<A> {
   /** Begins the message of a failure that has changed nothing. */
@@ -34,7 +63,7 @@ export interface Replacement<A> {
 
 /** Runs work on a copy, and removes the copy afterwards. */
 export function withCopy<A>(
-  host: NodeHost,
+  host: ReplacementHost,
   { lineage = host.log.lineage, source }: Pick<Replacement<A>, 'lineage' | 'source'>,
   check: () => void,
   work: (copy: EditableCopy) => Promise<A>,
@@ -56,7 +85,7 @@ export function withCopy<A>(
 }
 
 /** Returns a function that throws once the work cannot succeed any more. */
-export function checkFor(host: NodeHost, leadership: Leadership, notDone: string, deadline: Abort): () => void {
+export function checkFor(host: ReplacementHost, leadership: Leading, notDone: string, deadline: Abort): () => void {
   return () => {
     host.checkRunning();
     if (leadership.ended.aborted) throw refused(`${notDone}, because the leader has changed`);
@@ -66,8 +95,8 @@ export function checkFor(host: NodeHost, leadership: Leadership, notDone: string
 
 /** Resolves when this node has switched. The caller has paused the writes. */
 export async function replaceHistory<A>(
-  host: NodeHost,
-  leadership: Leadership,
+  host: ReplacementHost,
+  leadership: Leading,
   replacement: Replacement<A>,
   deadline: Abort,
 ): Promise<{ readonly edited: A; readonly index: number }> {
@@ -110,7 +139,7 @@ export async function replaceHistory<A>(
 }
 
 /** Waits for the entry of a switch, and then for this node's folder. */
-async function whenSwitched(host: NodeHost, leadership: Leadership, appended: Promise<void>, deadline: Abort) {
+async function whenSwitched(host: ReplacementHost, leadership: Leading, appended: Promise<void>, deadline: Abort) {
   const outcome = { isKnown: false };
   void Promise.allSettled([appended]).finally(() => {
     outcome.isKnown = true;
@@ -160,7 +189,7 @@ export function checkAllRun(members: readonly ReportedMember[], notDone: string)
 export const RECOVERY_GAP = 2 ** 32;
 
 /** Continues the history under a new lineage: readers may have seen later batches, which the survivor lacks. */
-export async function renewLineage(host: NodeHost, leadership: Leadership): Promise<void> {
+export async function renewLineage(host: ReplacementHost, leadership: Leading): Promise<void> {
   const { lineage, head } = host.log;
   const replacement = {
     notDone: 'the cluster has not got its new lineage',

@@ -1,8 +1,16 @@
 import { lineageOfCopy, MemoirError, type Abort, type LogPlan } from '../../../core/facade.js';
 import { checkedPosition, nodeFolderOf, readSnapshot, type ReadableLog } from '../../../store/facade.js';
 import { readAll } from '../../replicated-fsm.js';
-import type { NodeHost } from '../node-host.js';
-import { RECOVERY_GAP, replaceHistory } from './replace-history.js';
+import type { Leadership } from '../leader/leadership.js';
+import type { ClusterPositions } from '../member/cluster-positions.js';
+import type { NodeState } from '../node-state.js';
+import { RECOVERY_GAP, replaceHistory, type ReplacementHost } from './replace-history.js';
+
+type RestoreHost = ReplacementHost &
+  Pick<NodeState, 'leader' | 'runtime' | 'settings' | 'until'> & {
+    readonly positions: Pick<ClusterPositions, 'names' | 'records'>;
+    leading(): Leadership;
+  };
 
 export type Backup = Uint8Array | AsyncIterable<Uint8Array> | LogPlan;
 
@@ -14,7 +22,7 @@ export type Backup = Uint8Array | AsyncIterable<Uint8Array> | LogPlan;
  * not received yet.
  */
 export async function restoreOnMembers(
-  host: NodeHost,
+  host: RestoreHost,
   backup: Backup,
   keepHistory: boolean | undefined,
   deadline: Abort,
@@ -66,7 +74,7 @@ async function fromNewestSnapshot(log: ReadableLog): Promise<ReadableLog> {
   return { lineage, head, floor: newest + 1, shelf: only, read: (from, to) => log.read(from, to) };
 }
 
-async function logOfSnapshot(host: NodeHost, given: Exclude<Backup, LogPlan>): Promise<ReadableLog> {
+async function logOfSnapshot(host: RestoreHost, given: Exclude<Backup, LogPlan>): Promise<ReadableLog> {
   const bytes = given instanceof Uint8Array ? given : await readAll(given);
   const { lineage, offset } = await readSnapshot(bytes, { codec: host.settings.plan.codec });
   const shelf = { list: () => Promise.resolve([offset]), open: () => Promise.resolve(bytes) };

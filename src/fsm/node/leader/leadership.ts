@@ -14,17 +14,58 @@ import {
   type Abort,
   type Backoff,
 } from '../../../core/facade.js';
-import type { Constraint, HistorySource, ReplicatedStore } from '../../../store/facade.js';
-import { renewLineage } from '../history/replace-history.js';
-import { rebuildsOf } from '../member/node-rebuilds.js';
-import type { NodeHost } from '../node-host.js';
+import type { Constraint, ReplicatedStore } from '../../../store/facade.js';
+import type { Offer } from '../history/history-exchange.js';
+import { renewLineage, type ReplacementHost } from '../history/replace-history.js';
+import type { ClusterPositions } from '../member/cluster-positions.js';
+import { rebuildsOf, type RebuildsHost } from '../member/node-rebuilds.js';
+import type { Reporter } from '../member/reporter.js';
+import type { NodeState } from '../node-state.js';
 import { refused, wasNotRun } from '../refusals.js';
-import { encodeMessage, type Claim, type HistoryEnd } from '../replication/messages.js';
+import type { Appender } from '../replication/appender.js';
+import type { Applier } from '../replication/applier.js';
+import type { FolderFollower } from '../replication/folder-follower.js';
+import { encodeMessage, type Claim } from '../replication/messages.js';
 import { sleep, Wakeup } from '../runtime.js';
 import type { NodeStatus } from '../status-types.js';
+import type { Upgrade } from '../upgrade/upgrade.js';
 import { Deploy } from './deploy.js';
 import { MemberReports, REPORT_MS, type Acknowledgement, type Report } from './member-reports.js';
 import { RequiredIndexes } from './required-indexes.js';
+
+type LeadershipHost = RebuildsHost &
+  ReplacementHost &
+  Pick<
+    NodeState,
+    | 'announce'
+    | 'appliedIndex'
+    | 'changed'
+    | 'consensus'
+    | 'hasLogRelease'
+    | 'isReadable'
+    | 'isRunning'
+    | 'log'
+    | 'notLeader'
+    | 'onCaughtUp'
+    | 'problem'
+    | 'process'
+    | 'program'
+    | 'releaseId'
+    | 'report'
+    | 'runtime'
+    | 'settings'
+    | 'state'
+    | 'store'
+    | 'until'
+  > & {
+    readonly appender: Pick<Appender, 'append'>;
+    readonly applier: Pick<Applier, 'whenIdle'>;
+    readonly folder: Pick<FolderFollower, 'isCurrent' | 'isOfOtherLineage' | 'isStoreBehind' | 'problem'>;
+    readonly reporter: Pick<Reporter, 'acknowledged'>;
+    readonly upgrade: Pick<Upgrade, 'boundary' | 'isDue' | 'prepare'>;
+    readonly positions: Pick<ClusterPositions, 'addNames'>;
+    readonly leadership: Leadership | undefined;
+  };
 
 /** How long a leader of another release waits for the first reports, and after an attempt to hand over, in ms. */
 const REPORTS_MS = 4 * REPORT_MS;
@@ -39,17 +80,11 @@ const REPLACED =
   'a deploy has replaced the release of the leader. Restart the leader with the current release, ' +
   'or roll back by starting its release on a majority of the voters';
 
-/** A history that the members are to store, so that they can switch to it. */
-export interface Offer extends HistoryEnd {
-  readonly id: string;
-  readonly history: HistorySource;
-}
-
 export class Leadership {
   readonly members: MemberReports;
   readonly ended = new Cancellation();
   offer: Offer | undefined;
-  readonly #host: NodeHost;
+  readonly #host: LeadershipHost;
   readonly #pauses = new SerialQueue();
   readonly #barriers = new SerialQueue();
   #nextBarrier: Promise<void> | undefined;
@@ -69,7 +104,7 @@ export class Leadership {
   /** True until effects have run in this term. Raft does not tell whether the previous leader has crashed. */
   #mayFollowCrash = true;
 
-  constructor(host: NodeHost) {
+  constructor(host: LeadershipHost) {
     this.#host = host;
     this.#electedAt = host.runtime.elapsed();
     this.#inheritedIndexes = host.reporter.acknowledged?.indexes ?? [];

@@ -1,17 +1,19 @@
 import { MemoirError } from '../../../core/facade.js';
 import type { Acknowledgement } from '../leader/member-reports.js';
-import type { NodeHost } from '../node-host.js';
+import type { NodeState } from '../node-state.js';
+
+export type ClockHost = Pick<NodeState, 'consensus' | 'isLeader' | 'report' | 'runtime' | 'settings'>;
 
 /** How long a clock must differ before that is reported, in ms. A delayed report looks like a slow clock. */
 const LASTING_MS = 4000;
 
 /** Warns once about each member whose clock is wrong: on that member, and on the leader. */
 export class ClockWarnings {
-  readonly #host: NodeHost;
+  readonly #host: ClockHost;
   /** When the warning for a member is due; Infinity once it was given. */
   readonly #dueAt = new Map<string, number>();
 
-  constructor(host: NodeHost) {
+  constructor(host: ClockHost) {
     this.#host = host;
   }
 

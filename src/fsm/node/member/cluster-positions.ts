@@ -11,13 +11,35 @@ import {
   type SharedNames,
 } from '../../../store/facade.js';
 import { REPORT_MS } from '../leader/member-reports.js';
-import type { NodeHost } from '../node-host.js';
+import type { NodeState } from '../node-state.js';
 import { NO_ANSWER, wasNotRun } from '../refusals.js';
+import type { FolderFollower } from '../replication/folder-follower.js';
 import { encodeMessage, type HistoryEnd, type SetPositions } from '../replication/messages.js';
 import { recordsIn, startRecord, startsIn, textOfRecords, unownedRecord } from '../replication/position-records.js';
 import type { Positions } from '../replication/replicated-state.js';
-import { insist } from '../requests/requests.js';
+import type { ConfirmedReads } from '../requests/reads.js';
+import { insist, type RequestHost } from '../requests/requests.js';
 import { Deadline, Wakeup } from '../runtime.js';
+
+type PositionsHost = RequestHost &
+  Pick<
+    NodeState,
+    | 'consensus'
+    | 'log'
+    | 'members'
+    | 'openStore'
+    | 'report'
+    | 'runtime'
+    | 'settings'
+    | 'state'
+    | 'store'
+    | 'sync'
+    | 'until'
+  > & {
+    readonly folder: Pick<FolderFollower, 'isCurrent' | 'isOfOtherLineage' | 'isStoreBehind'>;
+    readonly reads: Pick<ConfirmedReads, 'catchUp'>;
+    leading(): { readonly ended: Abort };
+  };
 
 /** How long an update waits for the cluster, in ms. It delays the closing of a node that is cut off. */
 const UPDATE_MS = 2000;
@@ -27,14 +49,14 @@ const NOT_SAVED = 'the position was not saved';
 export class ClusterPositions implements SharedNames {
   readonly names: readonly string[];
   readonly fromNow = new Set<string>();
-  readonly #host: NodeHost;
+  readonly #host: PositionsHost;
   readonly #proposals = new SerialQueue();
   /** Notified when a reader that waits for a name may get it. */
   readonly #freed: Wakeup;
   #mirrored: Positions | undefined;
   #hasWaited = false;
 
-  constructor(host: NodeHost) {
+  constructor(host: PositionsHost) {
     this.#host = host;
     this.names = host.settings.subscriptions;
     this.#freed = new Wakeup(host.runtime);

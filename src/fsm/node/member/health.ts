@@ -1,9 +1,30 @@
 import { MemoirError } from '../../../core/facade.js';
 import type { ConsensusHealth } from '../consensus.js';
-import { REPORT_MS } from '../leader/member-reports.js';
-import type { NodeHost } from '../node-host.js';
+import { REPORT_MS, type Acknowledgement } from '../leader/member-reports.js';
+import type { NodeState } from '../node-state.js';
+import type { FolderFollower } from '../replication/folder-follower.js';
 import { sleep } from '../runtime.js';
 import type { NodeStatus } from '../status-types.js';
+
+type HealthHost = Pick<
+  NodeState,
+  | 'closed'
+  | 'consensus'
+  | 'freshness'
+  | 'halted'
+  | 'isClosed'
+  | 'leader'
+  | 'log'
+  | 'problem'
+  | 'report'
+  | 'runtime'
+  | 'settings'
+  | 'store'
+  | 'unfit'
+> & {
+  readonly folder: Pick<FolderFollower, 'isCurrent'>;
+  readonly reporter: { readonly current: Acknowledgement | undefined };
+};
 
 /** How long something must block a start before that is reported, in ms. Members rarely start at the same moment. */
 const START_MS = 10_000;
@@ -13,7 +34,7 @@ const DAY_MS = 86_400_000;
 
 /** Decides whether a node works, and says why not. Times come from the monotonic clock. */
 export class Health {
-  readonly #host: NodeHost;
+  readonly #host: HealthHost;
   #ofConsensus: ConsensusHealth = {};
   /** When the current outage is to be reported; Infinity once it was. */
   #reportAt: number | undefined;
@@ -23,7 +44,7 @@ export class Health {
   /** The pending write to the node's folder, and its age, counted in polls so that event loop stalls do not count. */
   #write: { readonly pending: unknown; ms: number } = { pending: undefined, ms: 0 };
 
-  constructor(host: NodeHost) {
+  constructor(host: HealthHost) {
     this.#host = host;
   }
 

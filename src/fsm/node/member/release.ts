@@ -2,7 +2,7 @@
 
 import { hashOf } from '../../../features/commands/plain-hash.js';
 import { releaseDigests, type FullParts } from '../../../store/facade.js';
-import type { NodeHost } from '../node-host.js';
+import type { NodeState } from '../node-state.js';
 import type { NodeStatus } from '../status-types.js';
 
 /** A digest of what the schema of the batches does not record of a release: its number and its commands. */
@@ -20,7 +20,7 @@ export function releaseIdOf(program: string, { settings }: FullParts): string {
 }
 
 export function releaseStateOf(
-  host: Pick<NodeHost, 'releaseId' | 'state' | 'hasLogRelease' | 'freshness'>,
+  host: Pick<NodeState, 'releaseId' | 'state' | 'hasLogRelease' | 'freshness'>,
 ): NodeStatus['releaseState'] {
   const { releaseId, state, hasLogRelease, freshness } = host;
   if (!freshness.hasStarted) return 'pending';

@@ -1,12 +1,52 @@
 import { MemoirError, messageOf } from '../../../core/facade.js';
 import { copyHistory, enforceableIndexes, type NodeFolder } from '../../../store/facade.js';
-import { leaderHistory } from '../history/history-exchange.js';
+import { leaderHistory, type ExchangeHost } from '../history/history-exchange.js';
 import { REPORT_MS, type Acknowledgement, type Report } from '../leader/member-reports.js';
-import type { NodeHost } from '../node-host.js';
+import type { NodeState } from '../node-state.js';
 import { refused } from '../refusals.js';
-import { askLeader } from '../requests/requests.js';
+import type { Compaction } from '../replication/compaction.js';
+import type { FolderFollower } from '../replication/folder-follower.js';
+import type { ConfirmedReads } from '../requests/reads.js';
+import { askLeader, type RequestHost } from '../requests/requests.js';
 import { Deadline } from '../runtime.js';
-import { ClockWarnings } from './clock-warnings.js';
+import type { Upgrade } from '../upgrade/upgrade.js';
+import { ClockWarnings, type ClockHost } from './clock-warnings.js';
+import type { ClusterPositions } from './cluster-positions.js';
+import type { Health } from './health.js';
+
+type ReporterHost = ClockHost &
+  RequestHost &
+  ExchangeHost &
+  Pick<
+    NodeState,
+    | 'askAgain'
+    | 'changed'
+    | 'closed'
+    | 'consensus'
+    | 'copies'
+    | 'freshness'
+    | 'hasLogRelease'
+    | 'isClosed'
+    | 'isClosing'
+    | 'isLeader'
+    | 'isRunning'
+    | 'leader'
+    | 'log'
+    | 'onLeaderEntry'
+    | 'ownStatus'
+    | 'runtime'
+    | 'settings'
+    | 'state'
+    | 'store'
+    | 'unfit'
+  > & {
+    readonly folder: Pick<FolderFollower, 'isCurrent'>;
+    readonly reads: Pick<ConfirmedReads, 'catchUp'>;
+    readonly compaction: Pick<Compaction, 'deletedBefore' | 'erasedBefore'>;
+    readonly health: Pick<Health, 'check'>;
+    readonly upgrade: Pick<Upgrade, 'report'>;
+    readonly positions: Pick<ClusterPositions, 'localOffsets'>;
+  };
 
 /** Tells the leader about this member, and does what the leader asks of it in return. */
 export class Reporter {
@@ -14,14 +54,14 @@ export class Reporter {
   acknowledged: Acknowledgement | undefined;
   /** The same, unless the leader has changed since. */
   current: Acknowledgement | undefined;
-  readonly #host: NodeHost;
+  readonly #host: ReporterHost;
   readonly #clocks: ClockWarnings;
   #answered: Report['answered'];
   #preparing: Promise<void> | undefined;
   /** True until the folder is known to have no prepared history and no copy. */
   #mayHaveCopies = true;
 
-  constructor(host: NodeHost) {
+  constructor(host: ReporterHost) {
     this.#host = host;
     this.#clocks = new ClockWarnings(host);
   }

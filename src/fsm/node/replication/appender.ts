@@ -1,8 +1,16 @@
 import type { MemoirError, WrittenSchema } from '../../../core/facade.js';
 import { assert } from '../../../store/facade.js';
-import type { NodeHost } from '../node-host.js';
+import type { NodeState } from '../node-state.js';
+import type { Calls } from '../requests/calls.js';
 import { sleep } from '../runtime.js';
 import { encodeMessage, type Deployed, type Fenced, type Group, type Replace } from './messages.js';
+
+type AppenderHost = Pick<
+  NodeState,
+  'closed' | 'consensus' | 'halted' | 'isClosed' | 'notLeader' | 'process' | 'runtime' | 'state' | 'store'
+> & {
+  readonly calls: Pick<Calls, 'answersOf'>;
+};
 
 /** Larger entries go in pieces of this size, so that no message blocks the heartbeats for long. */
 const PIECE_BYTES = 2 ** 22;
@@ -20,10 +28,10 @@ interface Append extends Fenced {
  * claim that makes it void. So its outcome is known, whatever the consensus library has answered.
  */
 export class Appender {
-  readonly #host: NodeHost;
+  readonly #host: AppenderHost;
   #append: Append | undefined;
 
-  constructor(host: NodeHost) {
+  constructor(host: AppenderHost) {
     this.#host = host;
   }
 

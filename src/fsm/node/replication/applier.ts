@@ -1,18 +1,45 @@
 import { MemoirError, messageOf, SerialQueue } from '../../../core/facade.js';
 import { readAll } from '../../replicated-fsm.js';
 import type { Entry, FsmSnapshot } from '../../types.js';
-import type { NodeHost } from '../node-host.js';
+import type { NodeState } from '../node-state.js';
 import { refused, REPLACE } from '../refusals.js';
-import { readClusterSnapshot, takeClusterSnapshot } from './cluster-snapshot.js';
+import type { Forwarder } from '../requests/forwarder.js';
+import type { Upgrade } from '../upgrade/upgrade.js';
+import type { Appender } from './appender.js';
+import { readClusterSnapshot, takeClusterSnapshot, type SnapshotHost } from './cluster-snapshot.js';
+import type { Compaction } from './compaction.js';
+import type { FolderFollower } from './folder-follower.js';
 import { isOldEntry } from './messages.js';
 import type { Counted } from './replicated-state.js';
 
+type ApplierHost = SnapshotHost &
+  Pick<
+    NodeState,
+    | 'askAgain'
+    | 'checkRunning'
+    | 'fence'
+    | 'halt'
+    | 'halted'
+    | 'isClosed'
+    | 'onProgress'
+    | 'process'
+    | 'state'
+    | 'store'
+  > & {
+    readonly appender: Pick<Appender, 'fail' | 'isOfStore' | 'onCounted'>;
+    readonly folder: Pick<FolderFollower, 'add' | 'backlog' | 'isCurrent' | 'onReplaced' | 'onSnapshot' | 'require'>;
+    readonly forwarder: Pick<Forwarder, 'giveUp' | 'onAnswers' | 'onClaim'>;
+    readonly compaction: Pick<Compaction, 'isDeleting'>;
+    readonly upgrade: Pick<Upgrade, 'add' | 'isDue' | 'restore' | 'snapshot'>;
+    readonly leadership: { onFenced(): void } | undefined;
+  };
+
 /** Implements the calls of the consensus library that deliver its log. */
 export class Applier {
-  readonly #host: NodeHost;
+  readonly #host: ApplierHost;
   readonly #calls = new SerialQueue();
 
-  constructor(host: NodeHost) {
+  constructor(host: ApplierHost) {
     this.#host = host;
   }
 

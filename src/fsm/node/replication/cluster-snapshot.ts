@@ -12,10 +12,14 @@ import {
   type HistorySource,
 } from '../../../store/facade.js';
 import type { FsmSnapshot } from '../../types.js';
-import type { NodeHost } from '../node-host.js';
+import type { NodeState } from '../node-state.js';
 import { refused } from '../refusals.js';
 import { decodeMessage, encodeMessage, type HistoryEnd } from './messages.js';
 import type { Removal, ReplicatedState } from './replicated-state.js';
+
+export type SnapshotHost = Pick<NodeState, 'log' | 'state'> & {
+  readonly folder: { list(): Promise<FolderListing> };
+};
 
 /** What a folder has. */
 export interface FolderListing extends HistoryListing, HistoryEnd {
@@ -36,7 +40,7 @@ interface Header {
   readonly folder: FolderListing;
 }
 
-export function takeClusterSnapshot(host: NodeHost): FsmSnapshot {
+export function takeClusterSnapshot(host: SnapshotHost): FsmSnapshot {
   const { state, log } = host;
   const { version } = log;
   async function* persist(): AsyncGenerator<Uint8Array, void, undefined> {

@@ -1,8 +1,28 @@
 import { REPORT_MS } from '../leader/member-reports.js';
-import type { NodeHost } from '../node-host.js';
+import type { NodeState } from '../node-state.js';
 import { wasNotRun } from '../refusals.js';
 import { sleep } from '../runtime.js';
+import type { FolderFollower } from './folder-follower.js';
 import type { ReplicatedState } from './replicated-state.js';
+
+type CompactionHost = Pick<
+  NodeState,
+  | 'askAgain'
+  | 'changed'
+  | 'closed'
+  | 'consensus'
+  | 'isClosed'
+  | 'isRunning'
+  | 'log'
+  | 'openStore'
+  | 'report'
+  | 'runtime'
+  | 'state'
+  | 'store'
+> & {
+  readonly folder: Pick<FolderFollower, 'isCurrent' | 'isOfOtherLineage' | 'isStoreBehind'>;
+  readonly reporter: { readonly mayHaveCopies: boolean };
+};
 
 /** The pause after a failure, in ms. */
 const RETRY_MS = 5000;
@@ -12,7 +32,7 @@ export class Compaction {
   /** The indexes up to which that is done. A start does it again, since the last process may not have finished. */
   erasedBefore = 0;
   deletedBefore = 0;
-  readonly #host: NodeHost;
+  readonly #host: CompactionHost;
   /** The entries up to this one are to be deleted, and those up to the other are. */
   #obsolete = 0;
   #compacted = 0;
@@ -21,7 +41,7 @@ export class Compaction {
   /** The newest deletion that the folder has done, although the consensus library may still have the data. */
   #inFolder = { index: 0, version: 0 };
 
-  constructor(host: NodeHost) {
+  constructor(host: CompactionHost) {
     this.#host = host;
   }
 

@@ -9,13 +9,39 @@
 
 import { MemoirError, messageOf, type WrittenSchema } from '../../../core/facade.js';
 import { copyHistory, type NextHistory } from '../../../store/facade.js';
-import { leaderHistory } from '../history/history-exchange.js';
-import type { NodeHost } from '../node-host.js';
+import { leaderHistory, type ExchangeHost } from '../history/history-exchange.js';
+import type { NodeState } from '../node-state.js';
 import { refused } from '../refusals.js';
 import { sleep } from '../runtime.js';
+import type { Upgrade } from '../upgrade/upgrade.js';
 import { readClusterSnapshot, type FolderListing, type ListedHistory } from './cluster-snapshot.js';
 import type { HistoryEnd } from './messages.js';
 import type { Removal, ReplicatedState } from './replicated-state.js';
+
+type FolderHost = ExchangeHost &
+  Pick<
+    NodeState,
+    | 'askAgain'
+    | 'changed'
+    | 'checkRunning'
+    | 'closed'
+    | 'giveUpStore'
+    | 'isLeader'
+    | 'isRunning'
+    | 'leader'
+    | 'log'
+    | 'onProgress'
+    | 'process'
+    | 'report'
+    | 'runtime'
+    | 'settings'
+    | 'state'
+    | 'store'
+  > & {
+    readonly compaction: { dropUpTo(entry: number): void };
+    readonly upgrade: Pick<Upgrade, 'catchUp' | 'isDue' | 'isUnverified' | 'onVerified'>;
+    readonly leadership: { readonly isAlone: boolean } | undefined;
+  };
 
 /** Above this size of the batches that wait for a copy, the consensus library is blocked again. */
 const WAITING_BYTES_MAX = 2 ** 26;
@@ -47,11 +73,11 @@ interface Gap {
 export class FolderFollower {
   /** Why the history has not been copied yet. */
   problem: string | undefined;
-  readonly #host: NodeHost;
+  readonly #host: FolderHost;
   #gap: Gap | undefined;
   #filling: Promise<void> | undefined;
 
-  constructor(host: NodeHost) {
+  constructor(host: FolderHost) {
     this.#host = host;
   }
 

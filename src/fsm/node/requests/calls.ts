@@ -26,34 +26,19 @@ import {
   type ReplicatedStore,
   type UndoRequest,
 } from '../../../store/facade.js';
-import type { NodeHost } from '../node-host.js';
-import type { CheckedInput } from '../node-internals.js';
+import type { NodeState } from '../node-state.js';
 import { wasNotRun } from '../refusals.js';
 import type { Group } from '../replication/messages.js';
 import { Deadlines } from '../runtime.js';
+import type { CallHeader, ForwardedCalls } from './request-types.js';
 import { sentError, type SentError } from './requests.js';
 
-/** A call, without its input. `digest` is that of the input's schema. A `ServedCall` is encoded as text. */
-export type CallHeader = readonly [
-  number: number,
-  name: string,
-  version: number,
-  digest: number,
-  call: EncodedCall['call'] | string,
-  timeoutMs?: number,
-];
+type CallsHost = Pick<NodeState, 'hasLogRelease' | 'runtime' | 'state'>;
 
 interface ServedCall {
   readonly call: Call;
   /** The fingerprint of the schema with which the server hides fields. */
   readonly schema: string;
-}
-
-export interface ForwardedCalls {
-  readonly process: string;
-  /** The calls may run only under the claim of this term. */
-  readonly term: number;
-  readonly calls: readonly CallHeader[];
 }
 
 /** The outcome of a call, as plain data. `reason` says why its handler has failed. */
@@ -66,6 +51,12 @@ export interface CallOutcome extends Executed {
 
 /** An outcome whose result is encoded as text, or the error of a call that has none. */
 export type Forwarded = (Omit<CallOutcome, 'result'> & { readonly result: string }) | { readonly error: SentError };
+
+/** An input that a server has checked, and its version if that is not the current one. */
+export interface CheckedInput {
+  readonly input: unknown;
+  readonly version?: number;
+}
 
 /** The input of a command that every server has. Without `undo`, it only stores its outcome. */
 export interface BuiltInInput {
@@ -90,7 +81,7 @@ interface TimedCall extends EncodedCall {
 const UNCHECKED = 2 ** 32;
 
 export class Calls {
-  readonly #host: NodeHost;
+  readonly #host: CallsHost;
   readonly #store: ReplicatedStore;
   readonly #deadlines: Deadlines;
   readonly #runner: CommandRunner;
@@ -100,7 +91,7 @@ export class Calls {
   readonly #answers = new Map<string, { readonly process: string; readonly text: string }>();
   #stacks: CommandStacks | undefined;
 
-  constructor(host: NodeHost, store: ReplicatedStore) {
+  constructor(host: CallsHost, store: ReplicatedStore) {
     const { commands, rules, warn } = store.parts.settings;
     this.#host = host;
     this.#store = store;

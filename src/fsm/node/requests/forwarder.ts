@@ -1,10 +1,16 @@
 import { detached, messageOf, onAbort, type Abort } from '../../../core/facade.js';
 import type { EncodedCall } from '../../../features/commands/command-runner.js';
 import { NODE_USER } from '../../../features/commands/own-calls.js';
-import type { NodeHost } from '../node-host.js';
+import type { NodeState } from '../node-state.js';
 import { isRefusal } from '../refusals.js';
-import type { CallHeader, Forwarded } from './calls.js';
-import { askLeader } from './requests.js';
+import type { Forwarded, Calls } from './calls.js';
+import type { CallHeader } from './request-types.js';
+import { askLeader, type RequestHost } from './requests.js';
+
+type ForwarderHost = RequestHost &
+  Pick<NodeState, 'opened' | 'process' | 'state'> & {
+    readonly calls: Pick<Calls, 'headerOf'>;
+  };
 
 /** The most calls in one request, and the size of their inputs at which it is sent. */
 const CALLS_MAX = 1024;
@@ -19,12 +25,12 @@ interface Gathered {
 
 /** Sends the calls of a follower to the leader, and waits for their answers. Calls of one tick share a request. */
 export class Forwarder {
-  readonly #host: NodeHost;
+  readonly #host: ForwarderHost;
   readonly #waiting = new Map<number, { readonly term: number; readonly end: (outcome: Forwarded) => void }>();
   #gathered: Gathered | undefined;
   #count = 0;
 
-  constructor(host: NodeHost) {
+  constructor(host: ForwarderHost) {
     this.#host = host;
   }
 

@@ -2,19 +2,17 @@
 
 import { copyPlain, MemoirError, plainToJson } from '../../../core/facade.js';
 import { plainFromJson, type StoreEffects } from '../../../store/facade.js';
-import type { NodeHost } from '../node-host.js';
+import type { NodeState } from '../node-state.js';
 import type { RequestOptions } from '../node-types.js';
 import { Deadline } from '../runtime.js';
-import { insist } from './requests.js';
+import type { Operation } from './request-types.js';
+import { insist, type RequestHost } from './requests.js';
 
-/** The options of `resume` are encoded as text, since they can have a date. */
-export type Operation =
-  | { readonly name: 'retry' | 'skip'; readonly key: string }
-  | { readonly name: 'resume'; readonly effect: string; readonly options: string }
-  | { readonly name: 'confirm-environment'; readonly environment: string | undefined };
+export type OperationsHost = RequestHost &
+  Pick<NodeState, 'leader' | 'openStore' | 'opened' | 'refusal' | 'runtime' | 'state' | 'sync' | 'until'>;
 
 /** The leader's part. */
-export async function operate(host: NodeHost, operation: Operation): Promise<number> {
+export async function operate(host: OperationsHost, operation: Operation): Promise<number> {
   const refusal = host.refusal();
   if (refusal !== undefined) throw refusal;
   const { store, parts } = host.openStore();
@@ -30,14 +28,14 @@ function resumeOptions(text: string): Parameters<StoreEffects['resume']>[1] {
 }
 
 /** Resolves when this node has applied what the leader has done. */
-export async function operateOnLeader(host: NodeHost, operation: Operation, options: RequestOptions = {}) {
+export async function operateOnLeader(host: OperationsHost, operation: Operation, options: RequestOptions = {}) {
   using deadline = new Deadline(host.runtime, options);
   const entry = await insist(host, deadline, 'nothing was changed', 'operate', operation);
   await host.until(() => host.state.entry >= entry, deadline).catch(() => undefined);
 }
 
 /** Implements `node.effects`. */
-export function nodeEffects(host: NodeHost): StoreEffects {
+export function nodeEffects(host: OperationsHost): StoreEffects {
   const own = (): StoreEffects => {
     if (host.opened.parts.outbox !== undefined) return host.opened.store.effects;
     throw new MemoirError('OptionInvalid', 'the node has no effects: open it with { effects: [effects({ … })] }');

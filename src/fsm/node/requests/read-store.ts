@@ -4,9 +4,19 @@ import { MemoirError, type Abort, type Tables } from '../../../core/facade.js';
 import { indexSinceIn, upgradePending, type ReadableStore, type ReplicatedStore } from '../../../store/facade.js';
 import type { Watched, WatchOptions } from '../../types.js';
 import { checkWatchOptions, watch } from '../../watch.js';
-import type { NodeHost } from '../node-host.js';
+import type { NodeState } from '../node-state.js';
 import { noLeader } from '../refusals.js';
+import type { FolderFollower } from '../replication/folder-follower.js';
 import { Deadline } from '../runtime.js';
+import type { ConfirmedReads } from './reads.js';
+
+type ReadStoreHost = Pick<
+  NodeState,
+  'appliedIndex' | 'checkRunning' | 'log' | 'openStore' | 'runtime' | 'store' | 'until'
+> & {
+  readonly folder: Pick<FolderFollower, 'isCurrent'>;
+  readonly reads: Pick<ConfirmedReads, 'catchUp'>;
+};
 
 const WATCH_FAILED = 'the watch has failed';
 
@@ -14,14 +24,18 @@ export type View = ReturnType<Readable['now']>;
 type Readable = ReadableStore<Tables>;
 
 /** The store, once it has every batch that was committed before the call, and the upgrades of this release. */
-export async function readableStore(host: NodeHost, deadline: Abort, what = 'the read has failed'): Promise<Readable> {
+export async function readableStore(
+  host: ReadStoreHost,
+  deadline: Abort,
+  what = 'the read has failed',
+): Promise<Readable> {
   host.openStore();
   await host.reads.catchUp(deadline, what);
   if (isReadable(host) || (await host.until(() => isReadable(host), deadline))) return host.openStore().store;
   throw noLeader(what, host.folder.isCurrent ? upgradePending() : undefined);
 }
 
-function isReadable(host: NodeHost): boolean {
+function isReadable(host: ReadStoreHost): boolean {
   return host.folder.isCurrent && !host.openStore().needsUpgrade;
 }
 
@@ -29,7 +43,7 @@ function isReadable(host: NodeHost): boolean {
  * Answers only from a state that has reached `since`, or that the leader has confirmed. It compares results only if the
  * state at `since` is still the one that the caller has read, and otherwise answers immediately.
  */
-export async function watchStore<A>(host: NodeHost, query: (view: View) => A, options: WatchOptions) {
+export async function watchStore<A>(host: ReadStoreHost, query: (view: View) => A, options: WatchOptions) {
   const { since, lineage, timeoutMs, signal } = checkWatchOptions(options);
   const end = host.runtime.elapsed() + timeoutMs;
   const opened = host.openStore();

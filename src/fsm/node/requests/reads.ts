@@ -2,10 +2,16 @@
 // earlier one could lack a command that was acknowledged before the read began.
 
 import { Cancellation, detached, unlessAborted, type Abort } from '../../../core/facade.js';
-import type { NodeHost } from '../node-host.js';
+import type { NodeState } from '../node-state.js';
 import { NO_ANSWER, noLeader } from '../refusals.js';
+import type { FolderFollower } from '../replication/folder-follower.js';
 import { sleep } from '../runtime.js';
-import { askLeader } from './requests.js';
+import { askLeader, type RequestHost } from './requests.js';
+
+type ReadsHost = RequestHost &
+  Pick<NodeState, 'askAgain' | 'checkRunning' | 'onCaughtUp' | 'runtime' | 'state' | 'until'> & {
+    readonly folder: Pick<FolderFollower, 'isCurrent' | 'problem'>;
+  };
 
 /** How long new reads queue behind an unanswered request, in ms. The wait is limited because requests get lost. */
 const GATHER_MS_MAX = 20;
@@ -21,14 +27,14 @@ interface Wait {
 
 /** Brings a node up to date with its leader, for linearizable reads. */
 export class ConfirmedReads {
-  readonly #host: NodeHost;
+  readonly #host: ReadsHost;
   #unsent: Promise<number> | undefined;
   /** Calls that share a deadline and a request also share their wait. */
   #last: Wait | undefined;
   /** Aborts when the last request that was sent has ended. */
   #lastEnded: Abort | undefined;
 
-  constructor(host: NodeHost) {
+  constructor(host: ReadsHost) {
     this.#host = host;
   }
 

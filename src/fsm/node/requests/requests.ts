@@ -8,13 +8,24 @@ import {
   type ErrorCode,
   type ErrorFields,
 } from '../../../core/facade.js';
-import type { HistoryRequests } from '../history/history-exchange.js';
 import type { Acknowledgement, Report } from '../leader/member-reports.js';
-import type { NodeHost } from '../node-host.js';
+import type { NodeState } from '../node-state.js';
 import { isRefusal, NO_ANSWER, NO_LEADER, noLeader, refused } from '../refusals.js';
 import { decodeMessage, encodeMessage, type DeleteHistory, type SetPositions } from '../replication/messages.js';
-import type { ForwardedCalls } from './calls.js';
-import type { Operation } from './operations.js';
+import type { ForwardedCalls, HistoryRequests, Operation } from './request-types.js';
+
+export type RequestHost = Pick<
+  NodeState,
+  | 'askAgain'
+  | 'checkRunning'
+  | 'closed'
+  | 'consensus'
+  | 'isConnected'
+  | 'isLeader'
+  | 'leader'
+  | 'leaderChange'
+  | 'respond'
+>;
 
 /** Each request, and its result. */
 interface Requests extends HistoryRequests {
@@ -56,7 +67,7 @@ export function receivedError({ code, message, ...fields }: SentError): MemoirEr
 
 /** Sends a request until a leader acts on it. @param what begins the message of a refusal */
 export async function insist<K extends Kind>(
-  host: NodeHost,
+  host: RequestHost,
   deadline: Abort,
   what: string,
   kind: K,
@@ -82,7 +93,7 @@ export async function insist<K extends Kind>(
  * @throws (rejects) `LogRefused` if the leader has certainly not acted on it; another error if it may have
  */
 export async function askLeader<K extends Kind>(
-  host: NodeHost,
+  host: RequestHost,
   kind: K,
   request: Requests[K][0],
   strings?: readonly Uint8Array[],

@@ -1,16 +1,28 @@
 // The leader's side of the requests.
 
 import { MemoirError } from '../../../core/facade.js';
-import { listHistory, serveHistory } from '../history/history-exchange.js';
-import { proposeDeletion } from '../history/removals.js';
-import type { NodeHost } from '../node-host.js';
+import { listHistory, serveHistory, type ExchangeHost } from '../history/history-exchange.js';
+import { proposeDeletion, type RemovalsHost } from '../history/removals.js';
+import type { Leadership } from '../leader/leadership.js';
+import type { ClusterPositions } from '../member/cluster-positions.js';
+import type { NodeState } from '../node-state.js';
 import { isRefusal, refused } from '../refusals.js';
 import { decodeMessage, encodeMessage } from '../replication/messages.js';
-import { operate } from './operations.js';
+import type { Calls } from './calls.js';
+import { operate, type OperationsHost } from './operations.js';
 import { sentError, type AnyRequest, type Reply } from './requests.js';
 
+type ResponseHost = ExchangeHost &
+  OperationsHost &
+  RemovalsHost &
+  Pick<NodeState, 'halted' | 'isReadable' | 'state' | 'store'> & {
+    readonly positions: Pick<ClusterPositions, 'propose'>;
+    readonly calls: Pick<Calls, 'runForwarded'>;
+    readonly leadership: Pick<Leadership, 'barrier' | 'isWritable' | 'notReady' | 'onReport'> | undefined;
+  };
+
 /** Implements `ConsensusListener.respond`. */
-export async function respondTo(host: NodeHost, bytes: Uint8Array): Promise<Uint8Array> {
+export async function respondTo(host: ResponseHost, bytes: Uint8Array): Promise<Uint8Array> {
   try {
     const { message, strings } = decodeMessage<AnyRequest>(bytes);
     const result = await resultOf(host, message, strings);
@@ -21,7 +33,7 @@ export async function respondTo(host: NodeHost, bytes: Uint8Array): Promise<Uint
   }
 }
 
-async function resultOf(host: NodeHost, request: AnyRequest, strings: readonly Uint8Array[]): Promise<unknown> {
+async function resultOf(host: ResponseHost, request: AnyRequest, strings: readonly Uint8Array[]): Promise<unknown> {
   const { leadership } = host;
   if (leadership === undefined) throw refused('the leader has changed');
   if (host.halted !== undefined && request.kind !== 'report') throw host.halted;

@@ -2,11 +2,35 @@ import { backoffMs, type Abort, type Backoff } from '../../../core/facade.js';
 import { resultOfCall, type EncodedCall, type Ended } from '../../../features/commands/command-runner.js';
 import type { CallResult } from '../../../features/commands/run-once.js';
 import { plainFromJson } from '../../../store/facade.js';
-import type { NodeHost } from '../node-host.js';
+import type { NodeState } from '../node-state.js';
 import type { Committed } from '../node-types.js';
 import { NO_LEADER, noLeader, wasNotRun } from '../refusals.js';
-import type { CallOutcome } from './calls.js';
+import type { FolderFollower } from '../replication/folder-follower.js';
+import type { CallOutcome, Calls } from './calls.js';
+import type { Forwarder } from './forwarder.js';
+import type { ConfirmedReads } from './reads.js';
 import { receivedError } from './requests.js';
+
+type CommandHost = Pick<
+  NodeState,
+  | 'appliedIndex'
+  | 'askAgain'
+  | 'beginCall'
+  | 'changed'
+  | 'checkRunning'
+  | 'endCall'
+  | 'freshness'
+  | 'isLeader'
+  | 'isRunning'
+  | 'leader'
+  | 'refusal'
+  | 'store'
+> & {
+  readonly folder: Pick<FolderFollower, 'isCurrent'>;
+  readonly forwarder: Pick<Forwarder, 'forward'>;
+  readonly reads: Pick<ConfirmedReads, 'catchUp'>;
+  readonly calls: Pick<Calls, 'runOwn'>;
+};
 
 /** The limits of the pause between two attempts, in ms. */
 const RETRY: Backoff = { firstMs: 10, maxMs: 200 };
@@ -15,7 +39,11 @@ const RETRY: Backoff = { firstMs: 10, maxMs: 200 };
  * Runs a call on whichever node leads. It makes another attempt only if the last one has certainly not run, so a
  * command takes effect at most once, also without an id.
  */
-export async function runOnLeader(host: NodeHost, encoded: EncodedCall, deadline: Abort): Promise<CallOutcome & Ended> {
+export async function runOnLeader(
+  host: CommandHost,
+  encoded: EncodedCall,
+  deadline: Abort,
+): Promise<CallOutcome & Ended> {
   let refusal: unknown = NO_LEADER;
   host.beginCall();
   try {
@@ -37,13 +65,13 @@ export async function runOnLeader(host: NodeHost, encoded: EncodedCall, deadline
   throw noLeader('the command was not run', refusal);
 }
 
-function runHere(host: NodeHost, encoded: EncodedCall, deadline: Abort): Promise<CallOutcome & Ended> {
+function runHere(host: CommandHost, encoded: EncodedCall, deadline: Abort): Promise<CallOutcome & Ended> {
   const refusal = host.refusal();
   if (refusal !== undefined) throw refusal;
   return host.calls.runOwn(encoded, deadline);
 }
 
-async function forward(host: NodeHost, encoded: EncodedCall, deadline: Abort): Promise<CallOutcome> {
+async function forward(host: CommandHost, encoded: EncodedCall, deadline: Abort): Promise<CallOutcome> {
   // A node that is catching up may yet get a snapshot in place of the entry with the answer.
   if (!host.freshness.hasStarted || !host.folder.isCurrent)
     await host.reads.catchUp(deadline, 'the command was not run');

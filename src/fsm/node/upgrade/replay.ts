@@ -24,14 +24,19 @@ import {
   type ActiveRelease,
   type InternalWrites,
   type Sequences,
+  type NextHistory,
 } from '../../../store/facade.js';
 import type { Entry } from '../../types.js';
-import type { NodeHost } from '../node-host.js';
+import type { NodeState } from '../node-state.js';
 import type { NodeSettings } from '../node-settings.js';
 import { REPLACE } from '../refusals.js';
 import { openOldEntry, rejectedIn, type Activate, type OldEntry } from './old-entries.js';
 import { OldMachine, type RecordedRelease } from './old-machine.js';
 import { changedRows, listedIn } from './old-positions.js';
+
+export type ReplayHost = Pick<NodeState, 'log' | 'openStore' | 'opened' | 'settings'> & {
+  readonly folder: { swap(next: NextHistory): Promise<void> };
+};
 
 /** What the consensus library has delivered before the first claim. */
 export interface OldLog {
@@ -40,7 +45,7 @@ export interface OldLog {
 }
 
 /** True if the folder lacks batches that only the snapshot has. */
-export function isBehindSnapshot({ log, settings, opened }: NodeHost, snapshot: Uint8Array | undefined): boolean {
+export function isBehindSnapshot({ log, settings, opened }: ReplayHost, snapshot: Uint8Array | undefined): boolean {
   if (snapshot === undefined) return false;
   const { lineage, offset } = summarizeSnapshot(snapshot, codecsOf(settings));
   const covered =
@@ -55,7 +60,7 @@ export function codecsOf({ plan, definitions }: NodeSettings): readonly ByteCode
 export class Replay implements Disposable {
   /** The entries that a failure has left, and the state before them, unless the folder has that. */
   rest: OldLog;
-  readonly #host: NodeHost;
+  readonly #host: ReplayHost;
   /** The snapshot that replaces the folder's history, if any. */
   readonly #start: Uint8Array | undefined;
   readonly #batches: LogEntry[] = [];
@@ -66,7 +71,7 @@ export class Replay implements Disposable {
   #head: number;
   readonly #index: number;
 
-  constructor(host: NodeHost, old: OldLog) {
+  constructor(host: ReplayHost, old: OldLog) {
     const { parts, oldIndex = 0 } = host.openStore();
     this.#host = host;
     this.rest = old;

@@ -13,9 +13,10 @@ import {
   erasedBeforeIn,
   hashOfState,
   summarizeSnapshot,
+  type NextHistory,
 } from '../../../store/facade.js';
 import type { Entry, FsmSnapshot } from '../../types.js';
-import type { NodeHost } from '../node-host.js';
+import type { NodeState } from '../node-state.js';
 import { refused } from '../refusals.js';
 import { counted } from '../replication/cluster-snapshot.js';
 import { decodeMessage, encodeMessage, type Boundary } from '../replication/messages.js';
@@ -29,7 +30,12 @@ import {
   type OldMember,
 } from './first-leader.js';
 import { oldPositions } from './old-positions.js';
-import { codecsOf, isBehindSnapshot, Replay } from './replay.js';
+import { codecsOf, isBehindSnapshot, Replay, type ReplayHost } from './replay.js';
+
+type UpgradeHost = ReplayHost &
+  Pick<NodeState, 'consensus' | 'isLeader' | 'log' | 'openStore' | 'report' | 'settings' | 'state' | 'store'> & {
+    readonly folder: { swap(next: NextHistory): Promise<void> };
+  };
 
 /** The content of the file `memoir-agreement`. See src/log/format/format.md. */
 interface Agreement {
@@ -51,7 +57,7 @@ interface Kept {
 const AVRO_START = 'O'.charCodeAt(0);
 
 export class Upgrade {
-  readonly #host: NodeHost;
+  readonly #host: UpgradeHost;
   #old: { snapshot: Uint8Array | undefined; entries: Entry[] } | undefined;
   #agreement: Agreement | undefined;
   #isApplied = false;
@@ -59,7 +65,7 @@ export class Upgrade {
   #hasTried = false;
   #reported: string | undefined;
 
-  constructor(host: NodeHost) {
+  constructor(host: UpgradeHost) {
     this.#host = host;
   }
 
