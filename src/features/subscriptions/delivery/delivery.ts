@@ -133,7 +133,14 @@ export class Delivery {
     if (copy.outdated.length > 0) return undefined;
     const event = settings.selection.newerEventIn(batch, copy.ignored);
     if (event !== undefined) return this.#waitForRelease(event, batch.offset);
-    const selected = copy.pass(batch, captured);
+    let selected: AnyBatch | undefined;
+    try {
+      selected = copy.pass(batch, captured);
+    } catch (error) {
+      // The rows of a projection that is being verified can be delivered soon.
+      if (error instanceof MemoirError && error.reason === 'FoldChanged') return this.#waitForTable(error);
+      throw error;
+    }
     capture.forgetPassed();
     if (selected !== undefined) {
       this.#skipped = 0;

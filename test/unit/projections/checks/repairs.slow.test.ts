@@ -495,3 +495,26 @@ describe('in a cluster', () => {
     expect([value, fold.mock.calls.length]).toEqual([100, 3]);
   });
 });
+
+it("a subscription to a projection's changes waits for an online verification", async () => {
+  await fill([revenue()]);
+  const { promise: mayVerify, resolve: verify } = Promise.withResolvers<void>();
+  vi.spyOn(Verifier.prototype, 'withPass').mockImplementationOnce(async function (this: Verifier, wanted, work) {
+    await mayVerify;
+    return this.withPass(wanted, work);
+  });
+  const { store, reasons } = await open([revenue()], { rebuild: 'online', environment: 'test' });
+  const offsets: number[] = [];
+  store.changes({ name: 'copy', from: 1, tables: ['revenue'] }).subscribe({
+    next(message) {
+      offsets.push(message.offset);
+      message.ack();
+    },
+    error: (error) => reasons.push(error),
+  });
+  await sleep(200);
+  expect([offsets, reasons]).toEqual([[], []]);
+  verify();
+  await eventually(() => expect(offsets.length + reasons.length).toBeGreaterThanOrEqual(3));
+  expect([offsets, reasons]).toEqual([[1, 2, 3], []]);
+});
