@@ -78,7 +78,8 @@ export async function watchStore<A>(host: ReadStoreHost, query: (view: View) => 
   host.until(isOver, deadline).then(stop, stop);
   try {
     const answer = await watch(store, { query, since: offset, watched }, { timeout: timeout.signal, signal });
-    host.checkRunning();
+    // The batch that has changed the result may not fit this release, which the store's next load shows.
+    await host.until(() => !opened.isBehind || host.store === undefined, deadline);
     host.openStore();
     return answer;
   } finally {
