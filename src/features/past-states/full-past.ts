@@ -48,8 +48,13 @@ export class FullPast implements PastSource {
   }
 
   canRead(table: string): boolean {
-    const { projectionPast, log } = this.#parts();
-    return refusalOf(projectionPast.tableCheck(), table, log.head) === undefined;
+    const { projectionPast, log, logKind } = this.#parts();
+    try {
+      return refusalOf(projectionPast.tableCheck(), table, log.head) === undefined;
+    } catch (error) {
+      if (logKind.node?.awaitsRelease(error) === true) return false;
+      throw error;
+    }
   }
 
   awaitsRebuild(error: unknown): boolean {

@@ -18,8 +18,8 @@ const next = { ...v1, tables: { ...v1.tables, tokens }, upgrades: [grant] };
 
 const add = (node: TestNode, id: string) => node.run('add', { id, name: id });
 
-it('lets live queries wait for a data upgrade', async () => {
-  const { open } = testCluster();
+it('lets live queries wait for a data upgrade, and reports nothing', async () => {
+  const { open, errors } = testCluster();
   const old = await open('n1');
   await add(old, 'a');
   const node = await open('n2', next);
@@ -33,6 +33,7 @@ it('lets live queries wait for a data upgrade', async () => {
   await old.close();
   await open('n1', next);
   await expect.poll(() => seen, { timeout: 10_000 }).toEqual([3, 3]);
+  expect(errors).toEqual([]);
 });
 
 const copies = projection({
