@@ -19,7 +19,11 @@ it.each(['one', 'many'] as const)('answers every read of a rolling deploy with w
   async function start(...projections: readonly Projection[]) {
     const store = await open(projections);
     onTestFinished(() => store.close());
-    running.push({ store, names: projections.map(({ name }) => name) });
+    const names = projections.map(({ name }) => name);
+    // The readiness check passes when the process has verified a projection.
+    const isReady = () => names.some((name) => store.read((db) => centsIn(db, name)) !== 'ProjectionStale');
+    await expect.poll(isReady, { timeout: 30_000 }).toBe(true);
+    running.push({ store, names });
     return store;
   }
 
