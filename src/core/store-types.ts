@@ -270,7 +270,7 @@ export interface WriteMethods<S extends Tables, E extends Events> {
    * bytes of those after its second newest snapshot, in case the newest is damaged. To move both snapshots past the
    * offset, commit a transaction and call `saveSnapshot()`, twice. A folder deletes only whole files. While a
    * projection awaits a verification or a build that needs the oldest batches, the call takes effect only when that
-   * has succeeded, and not at all if the store closes first.
+   * has succeeded. If the store closes first, nothing is deleted, and `onError` gets `ProjectionStale`.
    *
    * @param before at most `head + 1`, which removes all history
    * @throws `OffsetInFuture` for a larger number, such as a time; `OffsetInvalid`, `LineageChanged`

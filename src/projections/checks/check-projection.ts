@@ -62,7 +62,7 @@ function checkFromLog(check: Check, isReader: boolean): Skipped | undefined {
 
 /** In state machines and in logs of memoir 0.7, a projection folds the logged rows of its sources: no defect. */
 function checkWithLoggedRows(check: Check): Skipped | undefined {
-  const replayed = runStepsNow(refoldLog(check, () => undefined));
+  const replayed = runStepsNow(refoldLog(check, []));
   const [first] = runStepsNow(differencesFrom(check, replayed));
   if (first !== undefined) throw differenceError(check, first);
   const why = 'which differs from a new fold because a projection that it reads has changed: raise its `version`';

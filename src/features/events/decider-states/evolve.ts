@@ -7,6 +7,7 @@ import { guarded } from '../../../platform/runtime/purity-guard.js';
 import { SeededValues } from '../../../txn/seeded-values.js';
 import type { Evolver } from './state-cache.js';
 
+/** Only two callers replace the clock around a decider: the handler of a machine, and `asTwin` in a store. */
 function isInMachine(): boolean {
   const batch = running.call?.batch;
   return batch !== undefined && batch !== FAR_AHEAD;

@@ -105,3 +105,37 @@ it('postpones compact until the projections are verified and repaired', async ()
   await store.waitForRebuilds();
   expect([rowsOf(store, 'ada'), store.retainedFrom]).toEqual([[20, 20, 60], 4]);
 });
+
+it('reports a postponed compact if the store closes first, and keeps what the next start needs', async () => {
+  await write(chainOf(false), false);
+  const errors: MemoirError[] = [];
+  const first = await open(chainOf(true), { rebuild: 'online', onError: (error: MemoirError) => errors.push(error) });
+  first.compact(4);
+  await first.close();
+  expect(errors).toMatchObject([{ code: 'ProjectionStale', requested: 4, cause: { code: 'StoreClosed' } }]);
+  await using store = await open(chainOf(true));
+  expect([rowsOf(store, 'ada'), store.retainedFrom]).toEqual([[20, 20, 60], 1]);
+});
+
+it('carries out a postponed compact after a build that has failed at first', async () => {
+  await write([], false);
+  let isBroken = true;
+  const payers = projection({
+    name: 'payers',
+    events,
+    tables: { payers: table(Payment, { primaryKey: 'user' }) },
+    on: {
+      Paid(tx, { data }) {
+        if (isBroken) throw new Error('broken');
+        tx.payers.put(data);
+      },
+    },
+  });
+  await using store = await open([payers], { rebuild: 'online' });
+  store.compact(4);
+  await expect(store.waitForRebuilds()).rejects.toMatchObject({ reason: 'RebuildFailed' });
+  expect(store.retainedFrom).toBe(1);
+  isBroken = false;
+  await expect.poll(() => store.retainedFrom, { timeout: 20_000 }).toBe(4);
+  expect(tableIn(store.now(), 'payers').get('bob')).toEqual({ user: 'bob', n: 5 });
+});

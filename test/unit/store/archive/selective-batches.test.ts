@@ -21,7 +21,7 @@ const Numbered = z.object({ n: z.number() });
 const events = { Paid: event(Numbered, { personal: [] }), Other: event(Numbered, { personal: [] }) };
 const tables = { a: rowsWith({ text }), leases: rowsWith({ until: z.number() }, { expires: 'until' }) };
 const base = { tables, events, environment: 'test', keep: { batches: 1 } };
-const mails = effects({ name: 'mails', events, on: { Paid: () => {} } });
+const emails = effects({ name: 'emails', events, on: { Paid: () => {} } });
 
 /** A small change of a long row, which a folder stores as a packed update. */
 function pay(tx: Tx, n: number): void {
@@ -59,7 +59,7 @@ const CASES: Readonly<Record<string, Case>> = {
     stored: 'memoir.timers',
   },
   'a delivery': {
-    writer: { effects: [mails] },
+    writer: { effects: [emails] },
     async write(store, n) {
       await paying()(store, n);
       await store.effects.idle();
@@ -67,7 +67,7 @@ const CASES: Readonly<Record<string, Case>> = {
     stored: 'memoir.deliveries',
   },
   'an event that an effect has missed': {
-    earlier: [{}, { effects: [mails] }],
+    earlier: [{}, { effects: [emails] }],
     write: paying(),
     stored: 'memoir.missed.',
   },
