@@ -280,8 +280,10 @@ export class Redactor {
     if (!places.all.isIn(whole, fixed)) return row;
     const site = { offset, row: rowId(name, key) };
     const place = inProjection(projection);
-    // The key of a projection's row says what it is about.
-    const link = places.links.isUnmistakable(key) ? OWN : places.links.of(withUnknownFields(given));
+    // The key of a projection's row says what it is about. A table gives it as a tuple, even if a batch does not.
+    const [subject, ...otherParts] = tupleOf(key);
+    const isOwn = otherParts.length === 0 && places.links.isUnmistakable(subject);
+    const link = isOwn ? OWN : places.links.of(withUnknownFields(given));
     if (places.withoutTexts(place, whole, link, site, fixed) === whole) return row;
     const replace = <A>(value: A): A => places.replace(value, places.reaches(place, link), fixed);
     this.findings.changedBySearch.add(name);
