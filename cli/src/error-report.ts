@@ -26,11 +26,16 @@ export function failureOf(error: unknown): Failure {
       return new Failure(EXIT.unreadable, withAdvice(error));
     // `undo` is refused if rows have changed since.
     case 'Conflict':
+    case 'IdReused':
       return new Failure(EXIT.refused, error.message);
     case 'OffsetCompacted':
     case 'OffsetInFuture':
     case 'LogNotEmpty':
     case 'OptionInvalid':
+    case 'ReadAfterWrite':
+    case 'SourceBehind':
+    case 'StoreNotFound':
+    case 'StoreDeleted':
     case 'DefinitionInvalid':
       return new Failure(EXIT.usage, error.summary ?? error.message);
     default:

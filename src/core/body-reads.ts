@@ -14,6 +14,7 @@ import { currentReadScope } from '../platform/async/read-scope.js';
 import { MemoirError } from '../platform/errors.js';
 import type { Committer } from '../txn/commit/committer.js';
 import { checkedView } from '../txn/reads/body-view.js';
+import { readAfterWriteError } from '../txn/reads/read-after-write.js';
 import type { OpenTransaction } from '../txn/transaction.js';
 import type { StoreSettings } from './store-settings.js';
 
@@ -131,7 +132,7 @@ export class BodyReads {
     if (tx === undefined || tx.rulesVersion < 1 || !this.#isPresent(tx, until)) return undefined;
     return (table) => {
       if (transactions.open !== tx || tx.allowsStaleReads) return;
-      if (tx.hasWritten(table)) throw readAfterWrite(table);
+      if (tx.hasWritten(table)) throw writtenTableError(table, tx.rulesVersion);
       tx.checkInputUnchanged(table);
     };
   }
@@ -249,9 +250,9 @@ function untrackedRead(method: string, place: keyof typeof UNTRACKED): MemoirErr
   });
 }
 
-function readAfterWrite(table: string): MemoirError {
+function writtenTableError(table: string, rulesVersion: number): MemoirError {
   const message =
     `a transaction reads ${table} through the store, which does not show its writes to that table. Read ` +
     `tx.${table}, and pass \`tx\` to the functions that the body calls. For the rows from before, use \`readStale\``;
-  return new MemoirError('OptionInvalid', message, { reason: 'ReadAfterWrite', table });
+  return readAfterWriteError(rulesVersion, message, { table });
 }

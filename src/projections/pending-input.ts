@@ -1,20 +1,26 @@
 // Which input of a projection the body of a transaction has written, and the reads that are refused because of that.
 
 import { MemoirError } from '../platform/errors.js';
+import { readAfterWriteError } from '../txn/reads/read-after-write.js';
 import type { BodyWrites } from '../txn/transaction-hooks.js';
 import type { ProjectionDefinition } from './definition/projection.js';
 
 type Definitions = readonly ProjectionDefinition[];
 
 /** Refuses to read the table of a projection after the body has written input that is only folded when it ends. */
-export function refusePendingFolds(projections: Definitions, table: string, writes: BodyWrites): void {
+export function refusePendingFolds(
+  projections: Definitions,
+  table: string,
+  writes: BodyWrites,
+  rulesVersion: number,
+): void {
   const input = pendingInput(projections, table, writes);
   if (input === undefined) return;
   const message =
     `a transaction reads ${table} after it has ${input}, which ${table} does not include yet. A projection includes ` +
     'only the events of the body, and only if it is read through `tx`. Read it before the first write, use a ' +
     'decider, or call readStale(tx, () => …) to get the rows from before the transaction';
-  throw refusal(message, ownerOf(projections, table)!, table);
+  throw readAfterWriteError(rulesVersion, message, { projection: ownerOf(projections, table)!.name, table });
 }
 
 /**
@@ -30,13 +36,8 @@ export function refuseChangedSources(projections: Definitions, table: string, wr
       `a transaction reads its own events in ${table}, and has also ${input}. That changes the source ${source} of ` +
       `the projection ${owner.name}, whose folds see a source only as it is after the transaction. Change ${source} ` +
       'in a separate transaction, or call readStale(tx, () => …) to get the rows from before the transaction';
-    throw refusal(message, owner, table);
+    throw new MemoirError('ReadAfterWrite', message, { reason: 'ReadAfterWrite', projection: owner.name, table });
   }
-}
-
-/** The code is not `ProjectionStale`, which clients retry. */
-function refusal(message: string, { name: projection }: ProjectionDefinition, table: string): MemoirError {
-  return new MemoirError('OptionInvalid', message, { reason: 'ReadAfterWrite', projection, table });
 }
 
 function ownerOf(projections: Definitions, table: string): ProjectionDefinition | undefined {

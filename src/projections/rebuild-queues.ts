@@ -123,5 +123,8 @@ function notRunError(projection: string | undefined): MemoirError {
       ? 'an earlier command waits for the rebuild of a projection'
       : `the projection ${projection} is still being rebuilt`;
   const message = `the command was not run, because ${cause}. Run it again after waitForRebuilds()`;
-  return new MemoirError('ProjectionStale', message, projection === undefined ? {} : { projection });
+  return new MemoirError('ProjectionStale', message, {
+    ...(projection !== undefined && { projection }),
+    isRetryable: true,
+  });
 }

@@ -24,7 +24,7 @@ const REPLAY_SKIPPED: Skipped = {
  * Implements `check`: compares the structures of a store with each other, and checks its projections.
  *
  * @param checkProjections returns the projections that it has skipped
- * @throws `Defect`
+ * @throws `Defect`, `ProjectionDiffers`, `HiddenState`
  */
 export function checkStore(
   parts: FullParts,
@@ -47,7 +47,11 @@ export function checkStore(
   return undefined;
 }
 
-/** Checks the projections whose tables are in the store, and returns those that it has left out. @throws `Defect` */
+/**
+ * Checks the projections whose tables are in the store, and returns those that it has left out.
+ *
+ * @throws `ProjectionDiffers`, `HiddenState`
+ */
 export function checkOwnProjections(parts: FullParts): readonly Skipped[] {
   const { projector, log, metadata, projectionPast } = parts;
   // The first batch records the versions of the projections.

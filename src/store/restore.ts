@@ -127,7 +127,7 @@ export class SnapshotRestore {
    * Calls `act` with the loaded state, synchronously after checking that it has the store's current schema. If a table
    * or an index was added or dropped in the meantime, the snapshot is loaded again.
    *
-   * @throws (rejects) `ProjectionStale` if a projection was rebuilt in the meantime; `OptionInvalid` if the restore
+   * @throws (rejects) `ProjectionStale` if a projection was rebuilt in the meantime; `ErasureUndone` if the restore
    * would undo an erasure
    */
   async whenLoaded<A>(act: (loaded: LoadedState) => A): Promise<Awaited<A>> {

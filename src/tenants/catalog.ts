@@ -58,7 +58,7 @@ export interface Catalog {
   /**
    * Returns false if the store exists.
    *
-   * @throws (rejects) `LogLocked` while one of this name is being deleted, and the reason `StoreDeleted` ever after
+   * @throws (rejects) `LogLocked` while one of this name is being deleted, and `StoreDeleted` ever after
    */
   create(name: string): Promise<boolean>;
   /**

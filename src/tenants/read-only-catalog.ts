@@ -8,7 +8,11 @@ const CHECK_MS = 1000;
 /** A catalog for `readOnly`. The process is a guest in each store, and no other process knows of it. */
 export function readOnlyCatalog(reader: CatalogReader): Catalog {
   const refuse = (what: string) => (): Promise<never> =>
-    Promise.reject(new MemoirError('LogRefused', `the stores are open with \`readOnly\`, so they cannot ${what}`));
+    Promise.reject(
+      new MemoirError('LogRefused', `the stores are open with \`readOnly\`, so they cannot ${what}`, {
+        isRetryable: false,
+      }),
+    );
   const nothing = (): Promise<undefined> => Promise.resolve(undefined);
   const claim = async (name: string): Promise<Claim | undefined> => {
     const found = await reader.find(name);

@@ -17,12 +17,12 @@ export function checkStoreName(name: unknown): void {
 
 export function notFoundError(name: string): MemoirError {
   const message = `there is no store ${show(name)}: create it first, or pass { create: true }`;
-  return new MemoirError('OptionInvalid', message, { reason: 'StoreNotFound' });
+  return new MemoirError('StoreNotFound', message, { reason: 'StoreNotFound' });
 }
 
 export function deletedError(name: string): MemoirError {
   const message = `the store ${show(name)} was deleted: choose another name, or bring it back with import`;
-  return new MemoirError('OptionInvalid', message, { reason: 'StoreDeleted' });
+  return new MemoirError('StoreDeleted', message, { reason: 'StoreDeleted' });
 }
 
 export function beingDeletedError(name: string): MemoirError {

@@ -122,7 +122,7 @@ export interface Stores<Store> extends AsyncDisposable {
    * Opens a store if it is closed, and keeps it open until `work` has ended.
    *
    * @returns what `work` returns
-   * @throws (rejects) `OptionInvalid` with the reason `StoreNotFound`; the errors of `openStore`; `StoreClosed`
+   * @throws (rejects) `StoreNotFound`; the errors of `openStore`; `StoreClosed`
    */
   use<A>(name: string, work: (store: Store) => A, options?: UseOptions): Promise<Awaited<A>>;
   /** As `use`, for work that is not one function, such as a subscription. */
@@ -130,7 +130,7 @@ export interface Stores<Store> extends AsyncDisposable {
   /**
    * Creates an empty store, without opening it. Returns false if it exists.
    *
-   * @throws (rejects) `OptionInvalid` with the reason `StoreDeleted` for the name of a deleted store
+   * @throws (rejects) `StoreDeleted` for the name of a deleted store
    */
   create(name: string): Promise<boolean>;
   has(name: string): Promise<boolean>;
@@ -153,7 +153,7 @@ export interface Stores<Store> extends AsyncDisposable {
    *
    * To move a tenant to another database, export its store, import it there, and delete the original.
    *
-   * @throws (rejects) `OptionInvalid` with the reason `StoreNotFound`; `LogNotEmpty`, `Damaged`, `LogRefused`
+   * @throws (rejects) `StoreNotFound`; `LogNotEmpty`, `Damaged`, `LogRefused`
    */
   export(name: string, dir: string): Promise<LogReport>;
   /**

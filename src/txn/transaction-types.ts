@@ -107,7 +107,7 @@ export interface TransactOptions<S extends Tables = Tables> {
   readonly id?: string;
   /**
    * The request behind the transaction, as plain data, such as a command's name and parameters. If the same `id` is
-   * used again with a different input, the transaction fails with `Conflict`, as long as the log has the first batch.
+   * used again with a different input, the transaction fails with `IdReused`, as long as the log has the first batch.
    * Only a short digest of the input is stored, in `meta`.
    *
    * The check misses one reuse in 65,536, because the digest has 16 bits. A longer one could identify the input.

@@ -24,8 +24,8 @@ let quietUntil = 0;
 /** Receives warnings and background failures, such as a halted node. Send them to your error tracker. */
 export function onError(error: unknown): void {
   // A full table can refuse thousands of commands, so log one of them a minute.
-  const { code, isWarning } = (error ?? {}) as Partial<MemoirError>;
-  if (code === 'BatchTooLarge' && isWarning !== true) {
+  const { code } = (error ?? {}) as Partial<MemoirError>;
+  if (code === 'BatchTooLarge') {
     if (process.uptime() < quietUntil) return;
     quietUntil = process.uptime() + 60;
   }

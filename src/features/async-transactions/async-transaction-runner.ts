@@ -324,6 +324,6 @@ function outOfRuns({ what, fields }: ReadConflict, runs: number): MemoirError {
     'Conflict',
     `what the body had read changed before its commit, in ${runs === 1 ? 'its only run' : `each of ${runs} runs`}; ` +
       `last, ${what}. Read less, await less, or raise retry.times`,
-    fields,
+    { ...fields, isRetryable: true },
   );
 }

@@ -15,6 +15,8 @@ import type { Refusal } from '../sessions/outcomes.js';
  * `{ table: 'users', fields: ['email'] }`, so that a form can mark the field. For this, the table needs an access rule
  * that hides none of these fields. `read: false` is enough.
  *
+ * A rejection is the outcome of its command, so it has no `isRetryable`, even if its code is `Conflict`.
+ *
  * @example
  * ```ts
  * import { Rejection } from 'memoir/commands';
@@ -133,7 +135,8 @@ export function rejectionReason(error: unknown): RejectionReason {
       return { code: error.code, message, data: error.data, ...userMessageOf(error) };
     if (error instanceof MemoirError)
       return {
-        code: error.code,
+        // This code is stored, and sent to other nodes and to clients, which know the failure as `OptionInvalid`.
+        code: error.code === 'ReadAfterWrite' ? 'OptionInvalid' : error.code,
         message,
         ...violationOf(error),
         ...(!isRefusedWrite(error) && { isUnexpected: true }),

@@ -267,7 +267,7 @@ export class EffectRunner {
     const what = `the effect ${name} has parked a delivery after ${times}: ${text()}`;
     const fields = { reason: 'EffectFailed', id: key, cause: error } as const;
     const advice = `Call ${owner}.effects.retry or skip with its key, ${key}`;
-    onError(new MemoirError('ProjectionFailed', `${what}. ${advice}`, fields));
+    onError(new MemoirError('EffectFailed', `${what}. ${advice}`, fields));
   }
 }
 

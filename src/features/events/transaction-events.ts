@@ -1,6 +1,7 @@
 import { STREAMS_TABLE } from '../../codecs/schema/table-roles.js';
 import type { AnyEvent } from '../../log/batch.js';
 import { MemoirError, show } from '../../platform/errors.js';
+import { readAfterWriteError } from '../../txn/reads/read-after-write.js';
 import type { BatchEvents } from '../../txn/transaction-hooks.js';
 import { PublicTransaction, type OpenTransaction } from '../../txn/transaction.js';
 import { CachedFolds } from './decider-states/cached-fold.js';
@@ -125,7 +126,7 @@ export function refuseWrittenStream(tx: OpenTransaction | undefined, stream: unk
   const message =
     `a transaction reads the stream ${show(stream)} through the store, which does not show its writes to that ` +
     'stream. Use `tx.stream`. For the events from before, use `readStale`';
-  throw new MemoirError('OptionInvalid', message, { reason: 'ReadAfterWrite', stream });
+  throw readAfterWriteError(tx.rulesVersion, message, { stream });
 }
 
 /** The streams that a transaction truncates, each with the first position that stays. */

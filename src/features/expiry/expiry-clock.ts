@@ -80,7 +80,7 @@ function jumpError(at: number, expected: number, consequence: string): MemoirErr
     `the clock has jumped ahead by ${minutes} minutes, to ${new Date(at).toISOString()}: it was set, or the machine ` +
     `was suspended. ${consequence} because of that until you call store.confirmClock(). If the date is wrong, ` +
     'correct the clock instead, and if batches have that date, close the store and call repair({ latest })';
-  return new MemoirError('OptionInvalid', message, { reason: 'ClockJumped', path: 'clock' });
+  return new MemoirError('ClockJumped', message, { reason: 'ClockJumped', path: 'clock' });
 }
 
 function logAheadError(at: number, now: number, consequence: string): MemoirError {
@@ -90,5 +90,5 @@ function logAheadError(at: number, now: number, consequence: string): MemoirErro
     `because of that, but tx.at keeps that date, so a deadline computed from tx.at is ${minutes} minutes late. If ` +
     'the clock is right, compute times from the clock, or close the store and correct its files with ' +
     'repair({ latest })';
-  return new MemoirError('OptionInvalid', message, { reason: 'ClockJumped', path: 'clock' });
+  return new MemoirError('ClockJumped', message, { reason: 'ClockJumped', path: 'clock' });
 }

@@ -24,21 +24,21 @@ export class MergeAttempts {
     this.#written.set(id, offset);
   }
 
-  /** @throws `Conflict` if the fork is merged */
+  /** @throws `AlreadyMerged` if the fork is merged */
   checkUnmerged(): void {
     const offset = this.offset ?? [...this.#written.keys()].map((id) => this.#mergedWith(id)).find(Boolean);
     if (offset === undefined) return;
     const message = `batch ${offset} has already merged this fork: make a new one for further changes`;
-    throw new MemoirError('Conflict', message, { reason: 'AlreadyMerged', offset });
+    throw new MemoirError('AlreadyMerged', message, { reason: 'AlreadyMerged', offset });
   }
 
-  /** @throws `Conflict` if the id is that of a batch which has not merged this fork */
+  /** @throws `IdReused` if the id is that of a batch which has not merged this fork */
   checkId(id: string, offset = this.#parent.pending.find(id)?.offset): void {
     if (offset === undefined || offset === (this.offset ?? this.#mergedWith(id))) return;
     const message =
       `this fork is not merged with the id ${show(id)}, because batch ${offset} has used it: unless that batch has ` +
       'already done the same work, use a new id';
-    throw new MemoirError('Conflict', message, { reason: 'IdReused', offset, id });
+    throw new MemoirError('IdReused', message, { reason: 'IdReused', offset, id });
   }
 
   #mergedWith(id: string): number | undefined {

@@ -8,7 +8,7 @@ import { isReserved, raiseSequence } from '../../log/system-catalog/sequences.js
 import { upgradesIn, upgradeStatus } from '../../log/system-catalog/upgrade-progress.js';
 import type { Abort } from '../../platform/async/abort.js';
 import { refusePromise } from '../../platform/async/promises.js';
-import { checkOptions, type ErrorFields, MemoirError } from '../../platform/errors.js';
+import { checkOptions, withCallerId, type ErrorFields, MemoirError } from '../../platform/errors.js';
 import type { Committer } from '../../txn/commit/committer.js';
 import { PublicTransaction } from '../../txn/transaction.js';
 import type { EventParts } from '../events/events-feature.js';
@@ -76,7 +76,10 @@ export async function mergeFork(
   const link = linkOf(fork, parts);
   const attempts = attemptsByFork.getOrInsertComputed(fork, () => new MergeAttempts(parts, link.parts.log.lineage));
   const { id = attempts.newId() } = options;
-  const result = await runMerge({ ...settings, link, origin: fork.origin.offset, attempts, id }, writer);
+  const call = { ...settings, link, origin: fork.origin.offset, attempts, id };
+  const result = await runMerge(call, writer).catch((error: unknown) => {
+    throw withCallerId(error, options.id);
+  });
   if (settings.dryRun === true) return result;
   const { offset, repeated } = result as { readonly offset: number; readonly repeated?: true };
   if (repeated === true) attempts.checkId(id, offset);

@@ -168,9 +168,9 @@ export interface MergeMethod<S extends Tables, E extends Events> {
    * @param fork an open fork of this store
    * @param options see {@link MergeOptions}
    * @returns the new batch, whose `meta.merges` is the lineage of the fork
-   * @throws (rejects) `Conflict` with the open `conflicts`, with the `warnings` of a replay, or if the fork is already
-   *   merged; `OptionInvalid` if it has events or timers, and the option of that name is missing; `SchemaIncompatible`
-   *   if its changes have other definitions; and the errors of `transact`
+   * @throws (rejects) `Conflict` with the open `conflicts`, or with the `warnings` of a replay; `AlreadyMerged`;
+   *   `IdReused`; `OptionInvalid` if it has events or timers, and the option of that name is missing;
+   *   `SchemaIncompatible` if its changes have other definitions; and the errors of `transact`
    */
   merge(
     fork: { readonly origin: Position },

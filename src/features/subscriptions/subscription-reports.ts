@@ -256,7 +256,7 @@ export function leaseLostError({ label: holder }: SubscriptionSettings): MemoirE
   const message =
     `another process may have taken over the subscription ${show(holder)}, or an operator has changed it, so its ` +
     'waiting messages must not be handled. Subscribe again, as `retry({ delay: 1000 })` does';
-  return new MemoirError('Conflict', message, { reason: 'LeaseLost', holder });
+  return new MemoirError('LeaseLost', message, { reason: 'LeaseLost', holder });
 }
 
 export function closedEarlyError({ label: holder }: SubscriptionSettings, unacked: number): MemoirError {

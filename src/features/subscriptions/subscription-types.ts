@@ -19,7 +19,7 @@ interface SubscriptionFields<Time = Date> {
   /**
    * The log stores the position under this name, so that the subscription continues after a restart. One subscriber at
    * a time owns the name, even across processes. Needs a store from `openStore` that can write. If the owner
-   * may have lost the name while messages wait for their `ack`, it fails with `Conflict` and the reason `LeaseLost`.
+   * may have lost the name while messages wait for their `ack`, it fails with `LeaseLost`.
    * That makes `concatMap` drop them, and `retry` waits until the name is free again. `handleMessages` does both.
    * A new name needs `from` or `initial`. A shared log can have 1,000 names of 200 characters.
    *

@@ -120,5 +120,5 @@ export function parkedError(row: TimerRow, cause: unknown): MemoirError {
   const message =
     `the timer ${show(timerKey)} for ${show(type)} cannot fire, and is parked: ${messageOf(cause)}. Remove the ` +
     'cause and call retryTimer, or cancel it with unschedule';
-  return new MemoirError('EventInvalid', message, { reason: 'TimerParked', key: [timerKey], ...subject, cause });
+  return new MemoirError('TimerParked', message, { reason: 'TimerParked', key: [timerKey], ...subject, cause });
 }

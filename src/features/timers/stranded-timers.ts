@@ -36,7 +36,7 @@ export function reportStrandedTimers(parts: StrandedTimerParts): void {
     const message = describeStrandedTimers(parts);
     if (message === undefined) return;
     isReported = true;
-    settings.onError(new MemoirError('EventUnknown', message, { reason: 'TimersStranded' }));
+    settings.onError(new MemoirError('TimersStranded', message, { reason: 'TimersStranded' }));
   };
   const listener: Listener = { reset: check };
   feed.add(listener);

@@ -20,7 +20,7 @@ import { lacksOnlyBatches, skippedProjection } from './skipped-projections.js';
 /**
  * Compares a projection synchronously. Returns the reason if the check is skipped or inconclusive.
  *
- * @throws `Defect`; `ProjectionFailed`, `ImpureFold`
+ * @throws `ProjectionDiffers`, `HiddenState`; `ProjectionFailed`, `ImpureFold`
  */
 export function checkProjection(
   definition: ProjectionDefinition,
@@ -77,7 +77,7 @@ function differenceError({ definition: { name: projection } }: Check, difference
   const { table, stored, folded } = difference;
   const key = table.keyOf((stored ?? folded)!);
   return new MemoirError(
-    'Defect',
+    'ProjectionDiffers',
     `the projection ${projection} differs from a new fold of its input: ${differenceText(difference)}. ` +
       "Raise its version or call `rebuild`; if it differs again, its folds are not pure, or need `from: 'log'`",
     { reason: 'ProjectionDiffers', projection, table: table.name, key },

@@ -47,7 +47,7 @@ interface Inputs {
   firstNewer?: number;
 }
 
-/** @throws `Defect` if a pipeline has state outside its tables */
+/** @throws `HiddenState` if a pipeline has state outside its tables */
 export function compareRetained(check: Check): Steps<RetainedComparison> {
   return new RetainedFold(check).compare();
 }

@@ -37,7 +37,8 @@ export function unverifiedError(table: string, projection: string, doubted: stri
     problem === undefined
       ? `${refusal}. Await waitForRebuilds() first, or waitFor(store.head) in a read-only store`
       : `${refusal}: ${problem}`;
-  return new MemoirError('ProjectionStale', message, { reason: 'FoldChanged', table, projection });
+  const isRetryable = problem === undefined;
+  return new MemoirError('ProjectionStale', message, { reason: 'FoldChanged', table, projection, isRetryable });
 }
 
 /** @param obstacle why this process has left the rows as they are; undefined if it has repaired them */

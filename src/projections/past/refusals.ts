@@ -44,9 +44,15 @@ export function staleProjectionOf(error: unknown): string | undefined {
 }
 
 /** @param cause ends with what the reader can do */
-export function outdatedError(table: string, projection: string, offset: number, cause: string): MemoirError {
+export function outdatedError(
+  table: string,
+  projection: string,
+  offset: number,
+  cause: string,
+  isRetryable = false,
+): MemoirError {
   const message = `table ${table} is not up to date at offset ${offset}, because ${cause}`;
-  return new MemoirError('ProjectionStale', message, { table, projection, offset });
+  return new MemoirError('ProjectionStale', message, { table, projection, offset, isRetryable });
 }
 
 export function leftOverError(table: string, projection: string, offset: number): MemoirError {

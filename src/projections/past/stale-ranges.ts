@@ -71,5 +71,5 @@ function staleError(table: string, projection: string, offset: number, { to }: R
       ? 'try again when a process of this release has rebuilt it; `stats().rebuilds` shows the progress'
       : `read it at offset ${to + 1} or later`;
   const cause = `the projection ${projection} was not built up to that offset with the definitions of this process`;
-  return outdatedError(table, projection, offset, `${cause}: ${hint}`);
+  return outdatedError(table, projection, offset, `${cause}: ${hint}`, to === Infinity);
 }

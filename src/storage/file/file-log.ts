@@ -161,7 +161,8 @@ export interface FileLogPlan extends LogPlan {
    * source retains all batches written between updates. After an erasure, the backup needs room for both copies.
    *
    * @throws `LineageChanged` or `OffsetCompacted` if this log does not continue the backup, or for `keepHistory`;
-   *   `LogNotEmpty` if the folder is not a backup; `LogLocked` during another update; `Damaged`, `LogRefused`
+   *   `LogNotEmpty` if the folder is not a backup; `LogLocked` during another update; `Damaged`, `LogRefused`;
+   *   `SourceBehind` if this log is empty, or its node is catching up
    */
   updateBackup(to: string, options?: UpdateBackupOptions): Promise<BackupUpdate>;
   /**

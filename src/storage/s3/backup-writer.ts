@@ -158,7 +158,7 @@ export class BackupWriter {
     const { dir, onWarning } = this.#settings;
     if (divergedAt !== undefined && divergedAt !== this.#divergedAt) {
       const message = `the node of ${dir} has diverged from its cluster at entry ${divergedAt}: back up another node`;
-      onWarning(new MemoirError('ImpureFold', message, { reason: 'NodeDiverged', isWarning: true }));
+      onWarning(createWarning('NodeDiverged', {}, message));
     }
     this.#divergedAt = divergedAt;
   }
@@ -173,7 +173,7 @@ export class BackupWriter {
     await this.#folder.withAllFiles((whole) => this.#copyAll(whole, checkedAt));
   }
 
-  /** Undefined if there is no backup yet. @throws (rejects) `LineageChanged` */
+  /** Undefined if there is no backup yet. @throws (rejects) `LineageChanged`, `SourceBehind` */
   async #check(source: FrozenLog): Promise<Continuity | undefined> {
     if (!this.#hasBackup) return undefined;
     const { host, dir, store, environment } = this.#settings;
@@ -182,7 +182,7 @@ export class BackupWriter {
     if (continuity.refusal === undefined || this.#isForced) return continuity;
     if (isCatchingUp(source, this.#state.current)) {
       const message = `${store.url} was not updated: the node has not reached batch ${this.#state.current.head} yet`;
-      throw new MemoirError('LineageChanged', message, { reason: 'SourceBehind' });
+      throw new MemoirError('SourceBehind', message, { reason: 'SourceBehind' });
     }
     const advice = 'Restore the backup, use another prefix, or pass --new-generation once if this log is to take over';
     throw new MemoirError('LineageChanged', `${store.url} was not updated: ${continuity.refusal}. ${advice}`);

@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import { avro } from '../../codecs/avro/avro-codec.js';
 import { json } from '../../codecs/json/json-codec.js';
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
-import { MemoirError } from '../../platform/errors.js';
+import type { MemoirError } from '../../platform/errors.js';
+import { createWarning } from '../../platform/warnings.js';
 import { completeBackup } from '../file/backup/backup-record.js';
 import { checkMissedReleases } from '../file/backup/missed-releases.js';
 import { refuseRoot } from '../file/backup/set-releases.js';
@@ -75,7 +76,7 @@ export async function downloadBackup(
 
 function divergedWarning({ url }: ObjectStore, index: number): MemoirError {
   const message = `${url} has the data of a node that has diverged from its cluster at entry ${index}`;
-  return new MemoirError('ImpureFold', message, { reason: 'NodeDiverged', isWarning: true });
+  return createWarning('NodeDiverged', {}, message);
 }
 
 interface Target {

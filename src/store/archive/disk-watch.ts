@@ -50,7 +50,7 @@ export class DiskWatch {
     const message =
       `the disk of the log has ${megabytes(free)} of ${megabytes(total)} free, and the log retains all its ` +
       `${megabytes(logBytes)}. Writes fail when the disk is full: make room, or limit the log with \`retain\``;
-    this.#onError(new MemoirError('HistoryFull', message, { reason: 'DiskFilling', limit, actual: free }));
+    this.#onError(new MemoirError('DiskFilling', message, { reason: 'DiskFilling', limit, actual: free }));
   }
 }
 

@@ -117,7 +117,8 @@ export class WriterElection {
         'the store is not ready for writes: try again, and see `onError` if it lasts',
       );
     const where = address === undefined ? 'the process whose `store.role` is `writer`' : address;
-    throw new MemoirError('LogRefused', `another process writes to this log: send the transaction to ${where}`);
+    const message = `another process writes to this log: send the transaction to ${where}`;
+    throw new MemoirError('LogRefused', message, { isRetryable: false });
   }
 
   /** Must be called when the log has lost its end: what `prepare` has appended may be gone. */

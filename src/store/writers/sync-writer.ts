@@ -48,7 +48,7 @@ export class SyncWriter implements FullWriter {
       if (this.#queue.isBusy) throw busyError();
       // Free the history that a running snapshot pins, since it cannot finish until the program yields.
       if (this.#parts.retention.isFull) this.#writer.postponeSnapshot();
-      const result = this.#writer.acknowledge(transactions.run(body, options));
+      const result = this.#writer.acknowledge(transactions.run(body, options), options.id as string | undefined);
       if (start !== undefined) writes.durations.record(platform.elapsed() - start);
       return result;
     } catch (error) {

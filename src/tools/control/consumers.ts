@@ -43,7 +43,7 @@ export async function listConsumers(store: NamedConsumerMethods): Promise<readon
 /**
  * Moves, reloads or removes a named consumer, also while it has a subscriber in any process.
  *
- * A subscriber whose messages wait for their `ack` fails with the reason `LeaseLost`, so that its operators drop them.
+ * A subscriber whose messages wait for their `ack` fails with `LeaseLost`, so that its operators drop them.
  * An idle one continues at the new position, or fails with `OptionInvalid` if its name is removed. Removing a name that
  * another process owns takes its `takeoverMs`.
  *

@@ -11,8 +11,8 @@ import { mirrorSettings } from './settings.js';
  * If processes disagree, the one that started last takes the mirror over. A displaced process with other definitions or
  * options takes it back once the mirror has lagged for `timeoutMs`. A displaced process with another log takes it back
  * only if its own store has new batches.
- * A new process reports `Conflict` and writes nothing if its store is an older copy while the original's mirror runs,
- * if its stored log is neither the mirrored one nor restored, if it has none of the mirror's tables, or if its
+ * A new process reports `MirrorFailed` and writes nothing if its store is an older copy while the original's mirror
+ * runs, if its stored log is neither the mirrored one nor restored, if it has none of the mirror's tables, or if its
  * `environment` is not that of the log or of the tables. To hand the tables over all the same, stop the other process
  * and delete the mirror's row in `memoir_mirrors`. Delete it also after taking a replica or a state machine back to an
  * older state of the same lineage, which looks like lag.

@@ -191,7 +191,7 @@ export class RunningMirror implements Mirror {
   #failureOf(cause: unknown, what: string): MemoirError {
     if (cause instanceof MemoirError) return cause;
     const message = `the mirror ${show(this.#settings.name)} ${what}: ${messageOf(cause)}`;
-    return new MemoirError('LogRefused', message, { reason: 'MirrorFailed', cause });
+    return new MemoirError('MirrorFailed', message, { reason: 'MirrorFailed', cause, isRetryable: true });
   }
 
   #fail(cause: unknown, waiters: ReadonlySet<Waiter>): void {

@@ -32,7 +32,7 @@ export class Takeover {
     void Promise.resolve(settings.whenJoined?.()).then(() => (this.#hasJoined = true));
   }
 
-  /** @throws `Conflict` */
+  /** @throws `MirrorFailed` */
   checkEnvironment(state: State | undefined): void {
     const { store, environment, environmentMismatch } = this.#settings;
     const mismatch = environmentMismatch();
@@ -49,7 +49,7 @@ export class Takeover {
     );
   }
 
-  /** @throws `Conflict` if taking over would empty all tables */
+  /** @throws `MirrorFailed` if taking over would empty all tables */
   checkTables({ lineage, tables }: State): void {
     const { store, layout, prefix, trace } = this.#settings;
     const renamable = isSameLog(store.lineage, lineage)
@@ -71,7 +71,7 @@ export class Takeover {
    * log this store has.
    *
    * @param own the newest state that this process has written or confirmed
-   * @throws `Conflict` if that process keeps the mirror, or if this store has other data
+   * @throws `MirrorFailed` if that process keeps the mirror, or if this store has other data
    */
   mustWait(state: State, own: State | undefined): boolean {
     const { store } = this.#settings;
@@ -129,6 +129,6 @@ export class Takeover {
 
   #conflict(what: string, other?: State): MemoirError {
     const fields = { reason: 'MirrorFailed', ...(other && { lineage: other.lineage }) } as const;
-    return new MemoirError('Conflict', `the mirror ${show(this.#settings.name)} ${what}`, fields);
+    return new MemoirError('MirrorFailed', `the mirror ${show(this.#settings.name)} ${what}`, fields);
   }
 }

@@ -86,14 +86,14 @@ export class Updater {
     this.#erasures = [...this.#erasures, { head, from: retainedFrom, redact }];
   }
 
-  /** @param isErasure false for a search @throws `Conflict` if another store or release has the mirror */
+  /** @param isErasure false for a search @throws `MirrorFailed` if another store or release has the mirror */
   async redactKeptEvents(query: Query, redact: RedactEvent, isErasure: boolean): Promise<void> {
     const { store, database, name, layout } = this.#settings;
     const state = await readState(database, query, name);
     this.#takeover.checkEnvironment(state);
     if (state?.lineage !== store.lineage || state.digest !== layout.digest) {
       const message = `the mirror ${show(name)} cannot erase from its kept events: another process has taken over`;
-      throw new MemoirError('Conflict', message, { reason: 'MirrorFailed' });
+      throw new MemoirError('MirrorFailed', message, { reason: 'MirrorFailed' });
     }
     const session = this.#sessionFor(query, state);
     const to = store.retainedFrom;
@@ -141,7 +141,7 @@ export class Updater {
     const message =
       `the mirror ${show(name)} stands by, as one with other definitions or options has taken over. That is normal ` +
       'during a deployment. If they are different mirrors, give each a `name` of its own';
-    return [new MemoirError('Conflict', message, { reason: 'MirrorFailed' })];
+    return [new MemoirError('MirrorFailed', message, { reason: 'MirrorFailed' })];
   }
 
   async #write(session: Session, state: State | undefined, wasReset: boolean): Promise<Update> {

@@ -92,7 +92,7 @@ export function startBackup(options: BackupOptions): RunningBackup {
  *
  * @returns undefined if the folder has no batches
  * @throws (rejects) `LineageChanged` if the folder does not continue the backup; `LogLocked` if a program has claimed
- *   it; `LogRefused`, `OutcomeUnknown`, `OptionInvalid`, `OffsetCompacted`, `Damaged`
+ *   it; `LogRefused`, `OutcomeUnknown`, `OptionInvalid`, `OffsetCompacted`, `Damaged`, `SourceBehind`
  * @example
  * ```ts
  * import { updateBackup } from 'memoir/s3';

@@ -8,7 +8,7 @@ import type { Projection, ReadableStore } from '../../store/facade.js';
  * @param store has the input, in at least two batches. Spread the input for one key over several transactions. With
  *   `from: 'rows'`, the current rows are input as well
  * @returns (a promise of) the rows of the pipeline's tables, in the order of their primary keys
- * @throws (rejects) `Defect` with the reason `HiddenState`, and the first `offset` that differs; `OptionInvalid` if the
+ * @throws (rejects) `HiddenState`, with the first `offset` that differs; `OptionInvalid` if the
  *   store lacks the batches; errors of `project`
  *
  * @example

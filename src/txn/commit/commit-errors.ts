@@ -1,5 +1,5 @@
 import { messageOf } from '../../platform/error-message.js';
-import { MemoirError } from '../../platform/errors.js';
+import { MemoirError, withCallerId } from '../../platform/errors.js';
 import type { AnyBatch } from '../../log/batch.js';
 
 /** The error of a failed append: as the log reported it, or `OutcomeUnknown` for any other. */
@@ -9,16 +9,19 @@ export function toLogFailure(error: unknown): MemoirError {
 }
 
 /** For a transaction whose batch was being written when the log failed. */
-export function commitError({ id, offset }: AnyBatch, failure: MemoirError): MemoirError {
+export function commitError(batch: AnyBatch, failure: MemoirError): MemoirError {
+  const { id, offset } = batch;
   const fields = { offset, cause: failure, ...(id !== undefined && { id }) };
-  return failure.code === 'LogRefused'
-    ? new MemoirError('LogRefused', `the log rejected the batch: ${failure.message}`, fields)
-    : new MemoirError(
-        'OutcomeUnknown',
-        `the log may or may not have the batch: ${failure.message}. Repeat the transaction with its id; unless its ` +
-          'log is shared, reopen the store first',
-        fields,
-      );
+  if (failure.code === 'LogRefused')
+    return new MemoirError('LogRefused', `the log rejected the batch: ${failure.message}`, fields);
+  const message =
+    `the log may or may not have the batch: ${failure.message}. Repeat the transaction with its id; unless its ` +
+    'log is shared, reopen the store first';
+  return withCallerId(new MemoirError('OutcomeUnknown', message, fields), callerIdOf(batch));
+}
+
+export function callerIdOf({ id, hasGeneratedId }: Partial<AnyBatch>): string | undefined {
+  return hasGeneratedId === true ? undefined : id;
 }
 
 /** For a transaction whose batch was pending behind the one that failed. */
@@ -30,6 +33,7 @@ export function abortedError(failure: MemoirError): MemoirError {
 export function logFailedError(failure: MemoirError): MemoirError {
   return new MemoirError('LogRefused', 'the log has failed, and the store is read-only until it is reopened', {
     cause: failure,
+    isRetryable: false,
   });
 }
 

@@ -35,13 +35,13 @@ export function inputDigestOf(meta: Meta): Meta | undefined {
   return meta[NAME] === undefined ? undefined : { [NAME]: meta[NAME] };
 }
 
-/** Checks that a repeated transaction id comes with the same input as the first time. @throws `Conflict` */
+/** Checks that a repeated transaction id comes with the same input as the first time. @throws `IdReused` */
 export function checkSameInput({ id, offset, meta: first }: AnyBatch, meta: Meta): void {
   const before = first[NAME];
   const now = meta[NAME];
   if (before === undefined || now === undefined || before === now) return;
   throw new MemoirError(
-    'Conflict',
+    'IdReused',
     `the id ${show(id)} was used for batch ${offset}, whose transaction had another input: use a new id for each ` +
       'request',
     { reason: 'IdReused', offset, ...(id !== undefined && { id }) },

@@ -11,7 +11,7 @@ export interface StaleReads {
  * includes the events of the body, and reading it throws if the body has changed its `sources`. Other tables include
  * the transaction's writes, as always.
  *
- * A refused read throws `OptionInvalid`, with the reason `ReadAfterWrite`. A scan that was created before the first
+ * A refused read throws `ReadAfterWrite`. A scan that was created before the first
  * write stays usable. The same holds for a read through the store, such as `store.now()`, of a table that the body of
  * `transact` has written: inside `readStale`, it gives the rows from before. A client runs no folds and does not check
  * projections. It shows such a command's writes until the server refuses it.

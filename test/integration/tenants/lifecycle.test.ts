@@ -18,7 +18,7 @@ describe.each([
 ])('many stores in %s', (_kind, newLogs) => {
   it('creates a store only when told to, and opens it once for all callers', async () => {
     const { teams, add, ids } = await openTeams(newLogs());
-    await expect(ids('a')).rejects.toMatchObject({ code: 'OptionInvalid', reason: 'StoreNotFound' });
+    await expect(ids('a')).rejects.toMatchObject({ code: 'StoreNotFound', reason: 'StoreNotFound' });
     expect(await teams.has('a')).toBe(false);
     await Promise.all(['1', '2', '3'].map((id) => add('a', id)));
     expect([await ids('a'), teams.stats().opened, await teams.create('a')]).toEqual([['1', '2', '3'], 1, false]);
@@ -133,7 +133,7 @@ describe.each([
     await first.teams.delete('ä');
     await first.teams.close();
     const { teams, add, ids } = await openTeams(logs);
-    const refusal = { code: 'OptionInvalid', reason: 'StoreDeleted' };
+    const refusal = { code: 'StoreDeleted', reason: 'StoreDeleted' };
     await expect(teams.import('ä', testFolder())).rejects.toThrow();
     await expect(teams.create('ä')).rejects.toMatchObject(refusal);
     await expect(add('ä', 'new')).rejects.toMatchObject(refusal);

@@ -29,6 +29,8 @@ describe('docs/reference/errors.md', () => {
     const types = /export type WarningReason =[\s\S]*?\| WarningReason;/.exec(read('src/platform/errors.ts'))![0];
     const reasons = types.match(/'\w+'/g)!;
     const listed = read('docs/reference/errors.md').match(/(?<=^\| `)'\w+'(?=` .*\| \S[^|]*\. +\| \S[^|]*\. +\|$)/gm)!;
-    expect(listed.toSorted()).toEqual(reasons.toSorted());
+    const isNoCode = (reason: string) => !codes.includes(reason.slice(1, -1));
+    expect(listed.filter(isNoCode).toSorted()).toEqual(reasons.filter(isNoCode).toSorted());
+    expect(reasons).toEqual(expect.arrayContaining(listed));
   });
 });

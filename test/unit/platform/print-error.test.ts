@@ -34,7 +34,7 @@ it.each([
   ['    at next (/app/node_modules/rxjs/index.js:1:1)\n    at listOnTimeout (node:internal/timers:5:7)', ''],
 ])('prints the cause, and the place in %s', (stack, place) => {
   const fields = { reason: 'EffectFailing', isWarning: true, cause: new Error('no route') } as const;
-  const warning = Object.assign(new MemoirError('ProjectionFailed', 'it fails', fields), { stack });
+  const warning = Object.assign(new MemoirError('Warning', 'it fails', fields), { stack });
   expect(printedBy(() => printError(warning))[0]![1]).toBe(`it fails. Cause: no route (EffectFailing${place})`);
 });
 
@@ -43,7 +43,7 @@ it("prints a tenant's warning with its store and its reason", () => {
   onTestFinished(() => spy.mockRestore());
   const tables = { tasks: table(z.object({ id: z.int() }), { primaryKey: 'id' }) };
   const { report } = storesSettings({ tables, logs: fileLogs({ dir: 'unused' }) });
-  const warning = new MemoirError('ProjectionFailed', 'it fails', { reason: 'EffectFailing', isWarning: true });
+  const warning = new MemoirError('Warning', 'it fails', { reason: 'EffectFailing', isWarning: true });
   expect(printedBy(() => report(warning, 'acme'))[0]![1]).toContain('"acme". Cause: it fails (EffectFailing');
 });
 

@@ -11,7 +11,7 @@ describe('a warning', () => {
     warnOnce((error) => reported.push(error)).warn('EventsSkipped', { event: 'Paid' }, () => 'skipped');
     expect(reported).toEqual([]);
     await Promise.resolve();
-    const fields = { code: 'EventUnknown', reason: 'EventsSkipped', isWarning: true, event: 'Paid' };
+    const fields = { code: 'Warning', reason: 'EventsSkipped', isWarning: true, event: 'Paid' };
     expect(reported).toMatchObject([{ ...fields, message: 'skipped' }]);
   });
 

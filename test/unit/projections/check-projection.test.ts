@@ -28,7 +28,7 @@ function setUp(from: 'rows' | 'log') {
   return { outside, sums };
 }
 
-const differs = { code: 'Defect', reason: 'ProjectionDiffers', projection: 'sums', table: 'sums', key: [0] };
+const differs = { code: 'ProjectionDiffers', reason: 'ProjectionDiffers', projection: 'sums', table: 'sums', key: [0] };
 
 describe.each(['rows', 'log'] as const)('check() of a projection from %s', (from) => {
   it.each([

@@ -43,7 +43,7 @@ const piped = pipeline({
 
 type Tx = Transaction<typeof tables & typeof fold.tables, typeof events>;
 
-const refusal = { code: 'OptionInvalid', reason: 'ReadAfterWrite', projection: 'revenue', table: 'revenue' };
+const refusal = { code: 'ReadAfterWrite', reason: 'ReadAfterWrite', projection: 'revenue', table: 'revenue' };
 
 function fill(tx: Tx): void {
   tx.makers.insert({ id: 'm' });

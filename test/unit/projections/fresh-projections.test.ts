@@ -22,7 +22,7 @@ type Tx = Transaction<typeof tables & typeof counts.tables & typeof sizes.tables
 
 const order = (id: number) => ({ id, customer: 'ada', until: 10 });
 const refusal = (projection: string): Error =>
-  expect.objectContaining({ code: 'OptionInvalid', reason: 'ReadAfterWrite', projection });
+  expect.objectContaining({ code: 'ReadAfterWrite', reason: 'ReadAfterWrite', projection });
 
 describe.each(['transact', 'transactAsync'] as const)('the body of %s', (method) => {
   function setUp(options: object = {}) {

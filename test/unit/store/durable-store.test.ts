@@ -184,7 +184,7 @@ describe('a failed append', () => {
         put(store, 'b', 2, 'two'),
       ]);
       // Both belong to one append.
-      expect(one).toMatchObject({ reason: { code: 'OutcomeUnknown', id: 'one', offset: 1 } });
+      expect(one).toMatchObject({ reason: { code: 'OutcomeUnknown', id: 'one', offset: 1, isRetryable: true } });
       expect(two).toMatchObject({ reason: { code: 'OutcomeUnknown', id: 'two', offset: 2 } });
       expect(empty).toMatchObject({ reason: { code: 'Aborted' } });
       expect(store.head).toBe(0);
@@ -221,7 +221,11 @@ describe('a log that fails outside an append', () => {
     await put(store, 'a', 1);
     medium.failSync();
     expect(errors.splice(0)).toMatchObject([{ code: 'OutcomeUnknown' }]);
-    await expect(put(store, 'b')).rejects.toMatchObject({ code: 'LogRefused', cause: { code: 'OutcomeUnknown' } });
+    await expect(put(store, 'b')).rejects.toMatchObject({
+      code: 'LogRefused',
+      isRetryable: false,
+      cause: { code: 'OutcomeUnknown' },
+    });
     expect([store.head, store.now().items.size, medium.groups]).toEqual([1, 1, [1]]);
     await expect(store.close()).rejects.toMatchObject({ code: 'LogRefused' });
     expect(medium.isOpen).toBe(false);

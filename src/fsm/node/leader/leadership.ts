@@ -280,7 +280,7 @@ export class Leadership {
     const { clockSkewMax } = host.settings;
     const problem = `the clock of this node differs from those of the majority by more than ${clockSkewMax} ms`;
     const message = `${problem}, so it steps down as the leader. Set its clock`;
-    if (!this.#hasReportedClock) host.report(new MemoirError('LogRefused', message, { reason: 'ClockSkewed' }));
+    if (!this.#hasReportedClock) host.report(new MemoirError('ClockSkewed', message, { reason: 'ClockSkewed' }));
     this.#hasReportedClock = true;
     await this.#handOver(this.#successors(false));
   }

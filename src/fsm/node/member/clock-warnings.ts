@@ -1,4 +1,4 @@
-import { MemoirError } from '../../../core/facade.js';
+import { createWarning } from '../../../core/facade.js';
 import type { Acknowledgement } from '../leader/member-reports.js';
 import type { NodeState } from '../node-state.js';
 
@@ -29,7 +29,7 @@ export class ClockWarnings {
       this.#dueAt.set(id, Infinity);
       const skew = `${Math.abs(clockSkewMs)} ms ${clockSkewMs > 0 ? 'ahead of' : 'behind'} the leader's`;
       const message = `the clock of ${id} is ${skew}. Set it: if one more node fails, the cluster may take no commands`;
-      host.report(new MemoirError('LogRefused', message, { reason: 'ClockSkewed', isWarning: true }));
+      host.report(createWarning('ClockSkewed', {}, message));
     }
   }
 }

@@ -1,4 +1,4 @@
-import { MemoirError } from '../../../core/facade.js';
+import { createWarning, MemoirError } from '../../../core/facade.js';
 import type { ConsensusHealth } from '../consensus.js';
 import { REPORT_MS, type Acknowledgement } from '../leader/member-reports.js';
 import type { NodeState } from '../node-state.js';
@@ -113,17 +113,18 @@ export class Health {
     if (certificateProblem === before.certificateProblem && now - this.#warnedAt < DAY_MS) return;
     this.#warnedAt = now;
     const message = `${certificateProblem}. Renew it: with an expired certificate, new connections between nodes fail`;
-    this.#host.report(new MemoirError('OptionInvalid', message, { reason: 'CertificateExpiring', isWarning: true }));
+    this.#host.report(createWarning('CertificateExpiring', {}, message));
   }
 
   #reportOutage(): void {
     this.#reportAt = Infinity;
     const { hasStarted } = this.#host.freshness;
     const what = hasStarted ? 'the state of this node is out of date' : 'this node cannot start';
+    const message = `${what}, because ${this.#problem()}`;
     // Only a warning, because a program may mean to start a node long before its peers.
     const isWarning = !hasStarted && this.#ofConsensus.diskProblem === undefined;
-    const fields = { reason: 'NodeStale', ...(isWarning && { isWarning }) } as const;
-    this.#host.report(new MemoirError('LogRefused', `${what}, because ${this.#problem()}`, fields));
+    if (isWarning) this.#host.report(createWarning('NodeStale', {}, message));
+    else this.#host.report(new MemoirError('LogRefused', message, { reason: 'NodeStale' }));
   }
 
   /** Describes a fault of the disk or consensus library. A leader confirms its own freshness, which hides these. */

@@ -7,7 +7,7 @@
 // - A store that is behind loads the folder once the node has caught up. Only a failure of that load means that the
 //   data do not fit the release.
 
-import { MemoirError, messageOf, type WrittenSchema } from '../../../core/facade.js';
+import { createWarning, messageOf, type MemoirError, type WrittenSchema } from '../../../core/facade.js';
 import { copyHistory, type NextHistory } from '../../../store/facade.js';
 import { leaderHistory, type ExchangeHost } from '../history/history-exchange.js';
 import type { NodeState } from '../node-state.js';
@@ -279,5 +279,5 @@ function isEndOf({ end, waiting }: Gap, { lineage, head }: HistoryEnd): boolean 
 
 function historyIncomplete(floor: number, problem: string | undefined): MemoirError {
   const message = `this node has installed a snapshot, so its history begins at offset ${floor}: ${problem}`;
-  return new MemoirError('OffsetCompacted', message, { reason: 'HistoryIncomplete', isWarning: true, floor });
+  return createWarning('HistoryIncomplete', { floor }, message);
 }

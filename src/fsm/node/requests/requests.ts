@@ -48,7 +48,7 @@ export interface Reply {
   readonly error?: SentError;
 }
 
-export interface SentError extends Pick<ErrorFields, 'reason' | 'projection'> {
+export interface SentError extends Pick<ErrorFields, 'reason' | 'projection' | 'isRetryable'> {
   readonly code: ErrorCode;
   readonly message: string;
 }
@@ -57,8 +57,9 @@ export interface SentError extends Pick<ErrorFields, 'reason' | 'projection'> {
 const RETRY_MS = 50;
 
 export function sentError(error: unknown, code: ErrorCode): SentError {
-  const { reason, projection } = error instanceof MemoirError ? error : ({} as ErrorFields);
-  return { code, message: messageOf(error), ...(reason && { reason }), ...(projection && { projection }) };
+  const { reason, projection, isRetryable } = error instanceof MemoirError ? error : ({} as ErrorFields);
+  const fields = { ...(reason && { reason }), ...(projection && { projection }), ...(isRetryable && { isRetryable }) };
+  return { code, message: messageOf(error), ...fields };
 }
 
 export function receivedError({ code, message, ...fields }: SentError): MemoirError {

@@ -12,7 +12,11 @@ export interface FoundBackup {
   readonly end: FolderEnd;
 }
 
-/** Refuses a source that does not continue the history in a backup. @throws `LineageChanged`, `OffsetCompacted` */
+/**
+ * Refuses a source that does not continue the history in a backup.
+ *
+ * @throws `LineageChanged`, `OffsetCompacted`, `SourceBehind`
+ */
 export async function checkSource(source: FrozenLog, backup: FoundBackup): Promise<void> {
   const { dir, record, end } = backup;
   const { log } = source;
@@ -25,7 +29,7 @@ export async function checkSource(source: FrozenLog, backup: FoundBackup): Promi
     });
   if (isCatchingUp(source, { lineage: record.lineage, head })) {
     const message = `${dir} was not updated: the source was emptied, and has not reached batch ${head} again`;
-    throw new MemoirError('LineageChanged', message, { reason: 'SourceBehind', file: dir, head });
+    throw new MemoirError('SourceBehind', message, { reason: 'SourceBehind', file: dir, head });
   }
   if (!isSameLog(origin.lineage, record.lineage))
     throw refusal('the source is another log, or was restored, repaired or emptied');

@@ -53,7 +53,8 @@ type ReadSource = <A>(use: (source: FrozenLog) => Promise<A>, from?: number) => 
 /**
  * Brings a backup up to date, or creates it.
  *
- * @throws (rejects) `LineageChanged`, `OffsetCompacted`, `LogNotEmpty`, `LogLocked`, `Damaged`, `LogRefused`
+ * @throws (rejects) `LineageChanged`, `OffsetCompacted`, `LogNotEmpty`, `LogLocked`, `Damaged`, `LogRefused`,
+ *   `SourceBehind`
  */
 export async function updateBackup(settings: UpdateSettings, read: ReadSource, dir: string): Promise<BackupUpdate> {
   const { host } = settings;

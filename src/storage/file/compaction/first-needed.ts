@@ -8,7 +8,7 @@ import { readSnapshotIfIntact, usableSnapshots } from '../backup/verify-contents
  * The oldest batch that a compaction must keep: for the newest intact snapshots, for consumers, or because it is among
  * the newest `keep`.
  *
- * @throws (rejects) `LogRefused` with the reason `SnapshotMissing`
+ * @throws (rejects) `SnapshotMissing`
  * @example
  * ```ts ignore it needs a log
  * await log.compact(await firstNeededBatch(log, await log.positions.load(), 1000));
@@ -23,7 +23,7 @@ export async function firstNeededBatch(
   const snapshots = await firstIntact((await usableSnapshots(log)).toReversed(), SNAPSHOTS_KEPT, isIntact);
   if (snapshots.length === 0) {
     const message = 'the log has no intact snapshot, so every batch is needed: call `saveSnapshot` of its store first';
-    throw new MemoirError('LogRefused', message, { reason: 'SnapshotMissing' });
+    throw new MemoirError('SnapshotMissing', message, { reason: 'SnapshotMissing' });
   }
   const unwanted = Math.max(log.head - keep, oldestRetained(log) - 1);
   return Math.min(unwanted, ...snapshots, ...validPositions(log, positions).map(({ offset }) => offset)) + 1;

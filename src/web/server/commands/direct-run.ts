@@ -3,7 +3,7 @@
 // `authenticate`, `disconnect`, and the limits on rates and connections.
 
 import { rejectionOfRefusal } from '../../../features/commands/rejection.js';
-import { checkOptions, MemoirError, onAbort, show } from '../../../core/facade.js';
+import { checkOptions, MemoirError, onAbort, show, withCallerId } from '../../../core/facade.js';
 import { trackWrite } from '../../../store/facade.js';
 import type { CommandOutcome, CommandsResponse } from '../../protocol/commands.js';
 import { readWire, toWire } from '../../protocol/wire-values.js';
@@ -62,7 +62,8 @@ export function directRun(parts: ServerParts, { router, authenticator, whenReady
       if (outcome.status === 'rejected') throw rejectionOfRefusal(name, outcome);
       return outcome.value;
     } catch (error) {
-      throw error instanceof ProblemError ? errorOfProblem(error.problem, error.cause) : error;
+      const failure = error instanceof ProblemError ? errorOfProblem(error.problem, error.cause) : error;
+      throw withCallerId(failure, (options as RunOptions | undefined)?.id);
     }
   }
 

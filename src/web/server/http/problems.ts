@@ -136,10 +136,16 @@ export function notRecomputableError(path: string): ProblemError {
   return new ProblemError(410, { code: 'ProjectionStale', detail, path });
 }
 
+export function isStoreMissing(error: unknown): boolean {
+  return error instanceof MemoirError && (error.code === 'StoreNotFound' || error.code === 'StoreDeleted');
+}
+
 /** What the caller is told about an error. */
 export function problemOf(error: unknown): Problem {
   if (error instanceof ProblemError) return error.problem;
   if (isNotRecomputable(error)) return notRecomputableError('from').problem;
+  // A callback such as `authenticate` has used a missing store, which the protocol reports as `OptionInvalid`.
+  if (isStoreMissing(error)) return { title: TITLES[400], status: 400, code: 'OptionInvalid' };
   const code = error instanceof MemoirError ? error.code : 'Defect';
   const status = STATUSES[code] ?? 500;
   return { title: TITLES[status], status, code };
@@ -147,10 +153,11 @@ export function problemOf(error: unknown): Problem {
 
 /** The error for a caller in this process. Unlike a client, that caller may learn the cause. */
 export function errorOfProblem(
-  { code, detail = code, path }: Pick<Problem, 'code' | 'detail' | 'path'>,
+  { code, detail = code, path, status = 503 }: Pick<Problem, 'code' | 'detail' | 'path'> & Partial<Problem>,
   cause?: unknown,
 ): MemoirError {
-  const fields = path === undefined ? {} : { path };
+  const isTemporary = status === 408 || status === 429 || status === 503;
+  const fields = { ...(path !== undefined && { path }), ...(!isTemporary && { isRetryable: false }) };
   if (cause === undefined) return new MemoirError(code as ErrorCode, detail, fields);
   return new MemoirError(code as ErrorCode, `${detail}. The cause: ${messageOf(cause)}`, { ...fields, cause });
 }

@@ -10,7 +10,7 @@ import type { Elsewhere, Forwarding } from '../../../tenants/catalog.js';
 import type { Hold, Hosting } from '../../../tenants/hosting.js';
 import type { Reply } from '../http/exchange.js';
 import { LongAnswer } from '../http/output-reply.js';
-import { closedError } from '../http/problems.js';
+import { closedError, isStoreMissing } from '../http/problems.js';
 import { receiveBody } from '../http/request-body.js';
 import type { RequestContext } from '../request-context.js';
 import type { Route } from '../route.js';
@@ -19,7 +19,7 @@ import { addressOf } from './move-watch.js';
 import { forwardingOf } from './peer-request.js';
 import type { Peers } from './peers.js';
 import type { StoreAuthenticator } from './store-authenticator.js';
-import { isStoreMissing, movedError, reachError } from './store-problems.js';
+import { movedError, reachError } from './store-problems.js';
 import type { StoreRoutes } from './store-routes.js';
 
 /** After this many attempts to forward a request, this process serves it itself. */

@@ -1,5 +1,5 @@
 import { MemoirError } from '../../../core/facade.js';
-import { ProblemError, problemOf } from '../http/problems.js';
+import { isStoreMissing, ProblemError, problemOf } from '../http/problems.js';
 
 // None of these errors has the reason `RequestInvalid`, which would make a client discard its waiting commands.
 
@@ -26,10 +26,6 @@ export function badNameError(detail: string): ProblemError {
 /** Ends a stream. It has no `retryAfter`, so that the client resumes at once. */
 export function movedError(): ProblemError {
   return new ProblemError(503, { code: 'Aborted', detail: 'the store has moved or closed: resume the stream' });
-}
-
-export function isStoreMissing(error: unknown): boolean {
-  return error instanceof MemoirError && (error.reason === 'StoreNotFound' || error.reason === 'StoreDeleted');
 }
 
 /** Converts an error of `reach` for the caller. Only an unknown or invalid store name is the caller's fault. */

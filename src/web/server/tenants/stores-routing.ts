@@ -1,7 +1,7 @@
 import type { Hosting } from '../../../tenants/hosting.js';
 import { STORE_HEADER } from '../../protocol/store-header.js';
 import type { Reply } from '../http/exchange.js';
-import { closedError } from '../http/problems.js';
+import { closedError, isStoreMissing } from '../http/problems.js';
 import { openApiRoute } from '../openapi/openapi-route.js';
 import { readAs, type ReadStore } from '../reads/read-as.js';
 import type { ReadParts } from '../reads/read-parts.js';
@@ -14,7 +14,6 @@ import { Peers } from './peers.js';
 import { StoreAuthenticator } from './store-authenticator.js';
 import { StoreDispatcher } from './store-dispatcher.js';
 import { StorePrefix } from './store-prefix.js';
-import { isStoreMissing } from './store-problems.js';
 import { StoreRoutes } from './store-routes.js';
 import type { AnyStoresOptions } from './stores-options.js';
 

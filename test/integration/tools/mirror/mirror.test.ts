@@ -96,7 +96,7 @@ describe.each(['PostgreSQL', 'SQLite'])('a mirror in %s', (kind) => {
     await expectEqual(site, store);
     const other = storeWith('dan');
     await site.once(other, ALL);
-    await expect(copy.sync()).rejects.toMatchObject({ code: 'Conflict' });
+    await expect(copy.sync()).rejects.toMatchObject({ code: 'MirrorFailed' });
     await expectEqual(site, other);
   });
 
@@ -179,7 +179,7 @@ describe.each(['PostgreSQL', 'SQLite'])('a mirror in %s', (kind) => {
     await site.once(store, { tables: ['users'] });
     await old.sync();
     expect(await site.sql('select _offset from "Paid"')).toEqual([]);
-    expect(site.errors).toMatchObject([{ code: 'Conflict' }]);
+    expect(site.errors).toMatchObject([{ code: 'MirrorFailed' }]);
     store.transact(pay('bob'));
     await old.sync();
     await expectEqual(site, store);
@@ -351,7 +351,7 @@ describe('a mirror', () => {
     store.transact(pay('bob'));
     await expect(copy.sync()).rejects.toThrow(/within 500 ms/);
     await server.kill();
-    await expect(copy.sync()).rejects.toMatchObject({ code: 'LogRefused', reason: 'MirrorFailed' });
+    await expect(copy.sync()).rejects.toMatchObject({ code: 'MirrorFailed', reason: 'MirrorFailed' });
     expect(store.holders()).toEqual([]);
     await server.restart();
     await expect.poll(() => copy.failure).toBeUndefined();

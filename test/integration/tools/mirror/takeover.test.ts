@@ -29,11 +29,11 @@ describe('a mirror', () => {
     const copy = site.start(store, ALL);
     await copy.sync();
     await site.once(storeWith('bob'), ALL);
-    await expect(copy.sync()).rejects.toMatchObject({ code: 'Conflict' });
+    await expect(copy.sync()).rejects.toMatchObject({ code: 'MirrorFailed' });
     const other = site.start(storeWith('cy'), ALL);
     await other.sync();
     store.transact(pay('dan'));
-    await expect(copy.sync()).rejects.toMatchObject({ code: 'Conflict' });
+    await expect(copy.sync()).rejects.toMatchObject({ code: 'MirrorFailed' });
     await other.close();
     await setLease(site, Date.now());
     await copy.sync();

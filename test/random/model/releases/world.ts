@@ -213,10 +213,7 @@ export class World {
   async #follows(process: Process): Promise<boolean> {
     const outcome = await attemptAsync(() => (this.setup.log === 'folder' ? undefined : process.store.sync()));
     const isExpected = ({ code, reason }: MemoirError): boolean =>
-      code === 'ProjectionStale' &&
-      reason !== 'FoldChanged' &&
-      reason !== 'ProjectionRepaired' &&
-      process.hasOverlapped;
+      code === 'ProjectionStale' && reason !== 'FoldChanged' && process.hasOverlapped;
     const error = process.errors.splice(0).find((one) => !isExpected(one));
     if (error === undefined && outcome.code === undefined) return true;
     if (error?.code !== 'SchemaIncompatible' || !this.mayStop(process))

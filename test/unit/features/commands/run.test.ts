@@ -238,7 +238,10 @@ describe('on a shared log', () => {
     let resume!: () => void;
     const paused = new Promise<void>((resolve) => (resume = resolve));
     blocks.append = (...given) => paused.then(() => append(...given));
-    await expect(store.run('add', 'a', { id: 'a', timeoutMs: 5 })).rejects.toThrow(withCode('OutcomeUnknown'));
+    const unknown = { code: 'OutcomeUnknown', id: 'a', isRetryable: true };
+    await expect(store.run('add', 'a', { id: 'a', timeoutMs: 5 })).rejects.toMatchObject(unknown);
+    const withoutId = store.run('add', 'c', { timeoutMs: 5 });
+    await expect(withoutId).rejects.toMatchObject({ code: 'OutcomeUnknown', isRetryable: false });
     const controller = new AbortController();
     const running = store.run('add', 'b', { signal: controller.signal });
     controller.abort();

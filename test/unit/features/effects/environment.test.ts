@@ -43,7 +43,7 @@ it('runs no effects of a production log if opened as staging', async () => {
   await expect(other.delivered()).rejects.toThrow('the log belongs to the environment "production"');
   await expect(other.store.effects.resume('mails', { from: 'latest' })).rejects.toThrow('confirmEnvironment');
   await settle();
-  expect(other.errors).toMatchObject([{ code: 'LineageChanged', reason: 'EnvironmentDiffers', isWarning: true }]);
+  expect(other.errors).toMatchObject([{ code: 'Warning', reason: 'EnvironmentDiffers', isWarning: true }]);
   expect(other.store.stats().effects).toMatchObject([{ state: 'waiting', due: 2 }]);
 
   const own = await open(medium, 'production');

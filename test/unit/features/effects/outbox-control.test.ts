@@ -369,7 +369,7 @@ describe('a delivery whose event type has changed', () => {
     expect(after.effects.parked()).toMatchObject([
       { parked: { attempts: 1, error: expect.stringContaining('Opened') } },
     ]);
-    expect(errors.splice(0)).toMatchObject([{ reason: 'EffectFailed' }]);
+    expect(errors.splice(0)).toMatchObject([{ code: 'EffectFailed' }]);
   });
 });
 

@@ -37,7 +37,7 @@ describe('rows expire', () => {
   it('by the monotonic clock until a long jump of the wall clock, which is reported once, is confirmed', () => {
     const { after, errors, expiry, now } = open({ clock: 5, steady: 5 });
     expect([after(1), after(10, 1), after(1), after(1)]).toEqual([6, 7, 8, 9]);
-    expect(errors).toMatchObject([{ code: 'OptionInvalid', reason: 'ClockJumped', path: 'clock' }]);
+    expect(errors).toMatchObject([{ code: 'ClockJumped', reason: 'ClockJumped', path: 'clock' }]);
     expect(errors[0]!.message).toContain('has jumped ahead by 540 minutes, to 1970-01-01T16:00:00.000Z');
     expiry.confirm(now.clock * HOUR);
     expect([after(0), after(1)]).toEqual([18, 19]);

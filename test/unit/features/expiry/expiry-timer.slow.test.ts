@@ -161,7 +161,7 @@ describe('the timer', () => {
     vi.setSystemTime(7 * DAY);
     // A transaction notices the jump.
     expect(store.transact((tx) => tx.locks.size).result).toBe(2);
-    expect(errors).toMatchObject([{ code: 'OptionInvalid', reason: 'ClockJumped', path: 'clock' }]);
+    expect(errors).toMatchObject([{ code: 'ClockJumped', reason: 'ClockJumped', path: 'clock' }]);
     await vi.advanceTimersByTimeAsync(60_000);
     expect(store.transact((tx) => tx.locks.size).result).toBe(1);
     store.confirmClock();

@@ -49,7 +49,7 @@ it('fails at the first `ack` of an owner that was replaced, so that its waiting 
   const resume = await a.pause();
   await subscribe(b.store, BROKER).gets('1: insert x', '2: insert y');
   first.messages[0]!.ack();
-  expect(first.end).toMatchObject({ code: 'Conflict', reason: 'LeaseLost' });
+  expect(first.end).toMatchObject({ code: 'LeaseLost', reason: 'LeaseLost' });
   resume();
 });
 

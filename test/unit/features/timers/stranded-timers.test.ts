@@ -21,7 +21,7 @@ describe('a release without events', () => {
     });
     await running.sync();
     await (await openStore(release)).close();
-    expect(errors).toMatchObject([{ reason: 'TimersStranded' }, { reason: 'TimersStranded' }]);
+    expect(errors).toMatchObject([{ code: 'TimersStranded' }, { reason: 'TimersStranded' }]);
     expect(await full.fireTimers()).toEqual({ fired: 1, parked: 1 });
     expect((await planRelease(release)).problems).toEqual([]);
   });

@@ -69,7 +69,7 @@ describe('timers', () => {
     const store = createStore(manual);
     store.transact((tx) => ['bad', 'good'].map((text) => schedule(tx, 'Reminded', { text }, { at: 1, key: text })));
     expect(await store.fireTimers()).toEqual({ fired: 1, parked: 1 });
-    expect(errors).toMatchObject([{ reason: 'TimerParked', key: ['bad'], event: 'Reminded' }]);
+    expect(errors).toMatchObject([{ code: 'TimerParked', key: ['bad'], event: 'Reminded' }]);
     expect(listTimers(store.now(), { parked: true })).toMatchObject([
       { parked: { at: 1000, error: expect.stringContaining('no bad') } },
     ]);

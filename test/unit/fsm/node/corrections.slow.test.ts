@@ -116,7 +116,7 @@ describe('undo and merge in a cluster', () => {
     });
     const first = await rejectionOf(leader().merge(fork, { events: true, signal: giveUp.signal }));
     const second = await rejectionOf(leader().merge(fork, { events: true }));
-    expect([first.code, second.reason]).toEqual(['OutcomeUnknown', 'AlreadyMerged']);
+    expect([first.code, first.isRetryable, second.code]).toEqual(['OutcomeUnknown', false, 'AlreadyMerged']);
     expect([leader().store.now().totals.get('ada'), await states()]).toEqual([ada(5), 1]);
   });
 

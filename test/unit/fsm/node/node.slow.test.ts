@@ -70,9 +70,10 @@ describe('commands', () => {
     const node = await open('n1', v1, plan);
     await node.run('count', null);
     hangs = true;
-    await expect(node.run('count', null, { timeoutMs: 600 })).rejects.toMatchObject({ code: 'OutcomeUnknown' });
+    const unknown = { code: 'OutcomeUnknown', isRetryable: false };
+    await expect(node.run('count', null, { timeoutMs: 600 })).rejects.toMatchObject(unknown);
     cluster.elect(undefined);
-    const refusal = { code: 'LogRefused', reason: 'NoLeader' };
+    const refusal = { code: 'LogRefused', reason: 'NoLeader', isRetryable: true };
     await expect(node.run('count', null, { timeoutMs: 600 })).rejects.toMatchObject(refusal);
     await expect(node.read(() => 1, { timeoutMs: 600 })).rejects.toMatchObject(refusal);
   });
@@ -204,7 +205,7 @@ describe('the leader', () => {
     expect(value).toBeGreaterThanOrEqual(before);
     expect(value).toBeLessThanOrEqual(Date.now());
     expect(cluster.leader).toBe('n2');
-    expect(errors).toMatchObject([{ node: 'n1', reason: 'ClockSkewed' }]);
+    expect(errors).toMatchObject([{ node: 'n1', code: 'ClockSkewed' }]);
   });
 
   it('hands over when it closes, and lets its commands end', async () => {

@@ -33,7 +33,7 @@ async function run(one: object, work?: (store: Store) => unknown, options: objec
 const insert = (total: number) => (store: Store) => insertOrders(store, total);
 
 const SKIPPED = [{ reason: 'CheckSkipped', projection: 'revenue', isWarning: true }];
-const CHANGED = [{ code: 'ProjectionStale', reason: 'ProjectionRepaired', projection: 'revenue', isWarning: true }];
+const CHANGED = [{ code: 'Warning', reason: 'ProjectionRepaired', projection: 'revenue', isWarning: true }];
 
 describe('a fold that was changed without its version', () => {
   it('is repaired before the first read, and once', async () => {

@@ -23,7 +23,7 @@ function storeWith(...sums: readonly number[]) {
   return store;
 }
 
-const hidden = { code: 'Defect', reason: 'HiddenState', projection: 'totals', offset: 2 };
+const hidden = { code: 'HiddenState', reason: 'HiddenState', projection: 'totals', offset: 2 };
 
 describe('check() of a pipeline', () => {
   /** Commits each payment after a rollback, so that no transaction can check it. */

@@ -44,7 +44,7 @@ it('deletes nothing without an intact snapshot, for a wrong limit, or in the fol
   const folder = await written();
   await expect(compactWhenFull(folder, -1)).rejects.toMatchObject({ code: 'OptionInvalid' });
   for (const path of folder.paths('snapshot-')) folder.flip(path);
-  await expect(compactWhenFull(folder)).rejects.toMatchObject({ reason: 'SnapshotMissing' });
+  await expect(compactWhenFull(folder)).rejects.toMatchObject({ code: 'SnapshotMissing' });
   folder.disk.plant('log/memoir-node', new Uint8Array(0));
   await expect(compactWhenFull(folder)).rejects.toMatchObject({ reason: 'NodeFolder' });
   expect(await folder.batches()).toHaveLength(8);

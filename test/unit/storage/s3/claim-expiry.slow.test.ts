@@ -72,7 +72,7 @@ describe('a claim that is not renewed', () => {
     const write = () => program.store.transact((tx) => tx.notes.insert({ id: 2, text: '' }), { id: 'second' });
     const writing = write();
     program.time.elapsed += VALID_MS;
-    await expect(writing).rejects.toMatchObject(UNKNOWN);
+    await expect(writing).rejects.toMatchObject({ ...UNKNOWN, isRetryable: true });
     await expect(write()).rejects.toMatchObject(REFUSED);
     await program.setOutage(false).renew();
     expect([await write(), program.ids]).toMatchObject([{ repeated: true }, [1, 2]]);
@@ -96,7 +96,7 @@ describe('a claim that is not renewed', () => {
         tx.notes.insert({ id });
         program.time.elapsed += VALID_MS;
       });
-    expect(() => write(1)).toThrow(expect.objectContaining(UNKNOWN));
+    expect(() => write(1)).toThrow(expect.objectContaining({ ...UNKNOWN, isRetryable: false }));
     expect(() => write(2)).toThrow(expect.objectContaining(REFUSED));
     expect(() => store.addTable('more', tables.notes)).toThrow(expect.objectContaining(REFUSED));
   });

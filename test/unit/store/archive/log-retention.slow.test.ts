@@ -176,7 +176,7 @@ describe('a disk that fills', () => {
       await expect.poll(() => store.stats().stored?.disk?.free).toBe(bytes);
     };
     for (const bytes of [200e6, 60e6, 50e6, 20e6]) await writeWith(bytes);
-    expect(folder.errors).toMatchObject([60e6, 20e6].map((actual) => ({ reason: 'DiskFilling', actual })));
+    expect(folder.errors).toMatchObject([60e6, 20e6].map((actual) => ({ code: 'DiskFilling', actual })));
     expect(folder.errors[0]?.message).toContain('60 MB of 1000 MB free');
   });
 });

@@ -114,7 +114,7 @@ describe('a command that waits for a rebuild', () => {
   it('fails without a Rejection after its timeout, and leaves its id unused', async () => {
     const { run, release } = await building(folder());
     const error = await rejectionOf(run('total', null, { id: 'a', timeoutMs: 300 }));
-    expect(error).toMatchObject({ code: 'ProjectionStale', projection: 'spent' });
+    expect(error).toMatchObject({ code: 'ProjectionStale', projection: 'spent', isRetryable: true });
     expect(error).not.toBeInstanceOf(Rejection);
     const retry = run('total', null, { id: 'a' });
     release();
@@ -166,7 +166,7 @@ describe('a command that waits for a rebuild', () => {
     await whenWaiting();
     fail();
     const [error] = await calls;
-    expect(error).toMatchObject({ code: 'ProjectionStale', reason: 'RebuildFailed' });
+    expect(error).toMatchObject({ code: 'ProjectionStale', reason: 'RebuildFailed', isRetryable: false });
     expect([error instanceof Rejection, store.now().orders.size]).toEqual([false, 31]);
   });
 

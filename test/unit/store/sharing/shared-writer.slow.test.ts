@@ -80,6 +80,20 @@ describe('after an append with an unexpected error', () => {
     expect(await outcomeOf(store.close())).toBe('resolved');
   });
 
+  it('the error is retryable with the id of the caller, but not with a generated one', async () => {
+    const blocks = new BlockMedium().open();
+    const store = await open(blocks);
+    const add = (id: string, options = {}) => store.transact((tx) => tx.notes.insert({ id }), options);
+    failNextAppend(blocks, true);
+    const generated = { code: 'OutcomeUnknown', id: expect.any(String), isRetryable: false };
+    await expect(add('a')).rejects.toMatchObject(generated);
+    await store.sync();
+    failNextAppend(blocks, true);
+    await expect(add('b', { id: 'b' })).rejects.toMatchObject({ code: 'OutcomeUnknown', isRetryable: true });
+    expect(await add('b', { id: 'b' })).toMatchObject({ repeated: true });
+    expect(await outcomeOf(store.close())).toBe('resolved');
+  });
+
   it('close still resolves in a process that runs effects', async () => {
     const blocks = new BlockMedium().open();
     const store = await open(blocks, [mailsTo(() => undefined)]);

@@ -46,7 +46,13 @@ describe('a repeated transaction id', () => {
   ])('with the input %j, then %j, is refused', (first, second) => {
     const { store, put } = open();
     put('a', first);
-    expect(errorOf(() => put('a', second))).toMatchObject({ code: 'Conflict', reason: 'IdReused', id: 'a', offset: 1 });
+    expect(errorOf(() => put('a', second))).toMatchObject({
+      code: 'IdReused',
+      reason: 'IdReused',
+      id: 'a',
+      offset: 1,
+      isRetryable: false,
+    });
     expect([store.head, store.now().items.size]).toEqual([1, 1]);
   });
 

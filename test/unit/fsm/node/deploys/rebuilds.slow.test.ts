@@ -94,7 +94,7 @@ describe('during an online rebuild, a node', () => {
   it('fails a command whose time is up without a Rejection, and leaves its id unused', async () => {
     const { follower, release } = await buildingCluster();
     const error = await rejectionOf(follower().run('total', 'ada', { id: 'a', timeoutMs: 2000 }));
-    expect(error).toMatchObject({ code: 'ProjectionStale', projection: 'totals' });
+    expect(error).toMatchObject({ code: 'ProjectionStale', projection: 'totals', isRetryable: true });
     expect(error).not.toBeInstanceOf(Rejection);
     await follower().run('pay', ada(1));
     release();

@@ -50,6 +50,18 @@ it('tells the callers of a node why it has halted', async () => {
   await expect(node.run('stamp', null)).rejects.toMatchObject(halt);
 });
 
+it('lets the caller of a node retry an unknown outcome with its id', async () => {
+  const { node } = await start();
+  const unknown = { code: 'OutcomeUnknown', id: 'a', isRetryable: true };
+  await expect(node.run('stamp', null, { id: 'a' })).rejects.toMatchObject(unknown);
+});
+
+it.each([undefined, 'a'])('lets an in-process caller retry an unknown outcome only with an id (%s)', async (id) => {
+  const { handler } = await start();
+  const running = handler.run('stamp', null, { user, ...(id && { id }) });
+  await expect(running).rejects.toMatchObject({ code: 'OutcomeUnknown', isRetryable: id !== undefined });
+});
+
 it('tells in-process callers of the server handler why the node has halted', async () => {
   const { handler } = await start();
   await expect(handler.run('stamp', null, { user })).rejects.toMatchObject({ code: 'OutcomeUnknown' });

@@ -50,10 +50,15 @@ it('runs a command only in the store that storeOf chooses', async () => {
   const run = (team?: string, store?: string) =>
     handler.run('add', `of ${team}` as never, { user: { id: 'ada', team }, id: 'same', store });
   await Promise.all([run('a'), run('b', 'b'), run('a', 'a')]);
-  await expect(run('c', 'a')).rejects.toMatchObject({ code: 'Conflict', path: 'store' });
+  await expect(run('c', 'a')).rejects.toMatchObject({ code: 'Conflict', path: 'store', isRetryable: false });
   await expect(run(undefined, 'a')).rejects.toMatchObject({ code: 'OptionInvalid', path: 'store' });
   for (const name of ['a', 'b'])
     expect(await stores.use(name, (store) => [...store.now().notes.scan()])).toEqual([{ id: `of ${name}` }]);
+});
+
+it('answers with OptionInvalid if storeOf uses a missing store', async () => {
+  const { a, stores, errors } = await setUp({ storeOf: (): Promise<string> => stores.use('logins', () => 'a') });
+  expect([await bodyOf(a.add('1')), errors]).toMatchObject([{ status: 400, code: 'OptionInvalid' }, []]);
 });
 
 it('runs a command while it drains, also if storeOf is pending and the store is not open', async () => {
