@@ -118,11 +118,16 @@ export interface AccessOptions<S extends Tables, E extends EventSchemas, U exten
   /** Which rows and fields a user may read, by table. A table without a rule is hidden. Default: all hidden. */
   readonly access?: AccessRules<S, U, NoInfer<X>>;
   /**
-   * If true, the fields that `hide` names are removed from rows in a command's result and in its rejection's data.
-   * False states that users may see them there. An object counts as a row if a table stores its value under its key. It
-   * also counts if it has three fields of a table. Two suffice if they are all the required fields, or if the other
-   * properties are only objects, lists and null. So an object that merely resembles a row loses the field too.
-   * Default: true.
+   * If true, the access rules apply to the rows in a command's result and in its rejection's data. False states that
+   * users may see everything there. Default: true.
+   *
+   * A row becomes null if the caller could read it neither before nor after the command, unless the command has
+   * inserted it. The command still commits. For this, an object counts as a row if it has the row's primary key and
+   * one of its other values, or if it is a whole row that has only key fields.
+   *
+   * The fields that `hide` names are removed. For this, an object counts as a row if a table stores its value under its
+   * key. It also counts if it has three fields of a table. Two suffice if they are all the required fields, or if the
+   * other properties are only objects, lists and null. So an object that merely resembles a row loses the field too.
    */
   readonly hideInResults?: boolean;
   /**

@@ -1,6 +1,6 @@
-import { getOwn, isPlainObject, MemoirError, type Tables, type View } from '../../../core/facade.js';
+import { equalPlain, getOwn, isPlainObject, MemoirError, type Tables, type View } from '../../../core/facade.js';
 import type { User } from '../../../features/sessions/caller.js';
-import type { Path } from '../../../query/facade.js';
+import { compileTest, readerOf, type Path, type Run } from '../../../query/facade.js';
 import { ProblemError } from '../http/problems.js';
 import type { Hidden } from './nested-fields.js';
 import type { Grant, Policy, Row } from './policy.js';
@@ -21,6 +21,22 @@ export class Rights {
     let grant = this.#grants.get(table);
     if (grant === undefined) this.#grants.set(table, (grant = this.policy.grant(table, this.user)));
     return grant;
+  }
+
+  /** True if the user may read a row in the state of a run, also within a row of `topN`. False if its rule fails. */
+  mayRead(table: string, row: Row, run: Run): boolean {
+    const { tables } = this.policy;
+    try {
+      if (tables.has(table) && run.once(this.of(table), () => compileTest(this.of(table).where))(row, run)) return true;
+      return tables.entries().some(([name, { nests }]) => {
+        if (nests?.table !== table) return false;
+        const group = readerOf(run.view, name).scan({ prefix: nests.repeated.map((field) => row[field]) });
+        return [...group].some((ranked) => equalPlain(ranked[nests.field], row) && this.mayRead(name, ranked, run));
+      });
+    } catch {
+      // The command must still get its answer. Reading the table reports the error.
+      return false;
+    }
   }
 
   /** True if the user may read the old versions and deleted rows of a table. */

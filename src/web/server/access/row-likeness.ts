@@ -61,18 +61,25 @@ function sharedFields(object: Row, { fields }: RowForm): number {
   return Object.keys(object).filter((name) => fields.has(name)).length;
 }
 
-function isAlike(object: Row, form: RowForm): boolean {
+export function isAlike(object: Row, form: RowForm): boolean {
   const shared = sharedFields(object, form);
   if (shared < 2) return false;
   if (shared >= ENOUGH_FIELDS || form.required.every((name) => Object.hasOwn(object, name))) return true;
   return Object.keys(object).every((name) => form.fields.has(name) || mayBeRelated(object[name]));
 }
 
-function rowsUnderKey(object: Row, { table, primaryKey }: RowForm, find: FindRows): readonly Row[] {
+/** The argument for `get` of the form's table. Undefined if the object lacks a field of the primary key. */
+export function keyOfObject(object: Row, { primaryKey }: RowForm): unknown {
   const key = primaryKey.map((name) => getOwn(object, name));
-  if (key.includes(undefined)) return [];
+  if (key.includes(undefined)) return undefined;
+  return key.length === 1 ? key[0] : key;
+}
+
+function rowsUnderKey(object: Row, form: RowForm, find: FindRows): readonly Row[] {
+  const key = keyOfObject(object, form);
+  if (key === undefined) return [];
   try {
-    return find(table, key.length === 1 ? key[0] : key).filter((row) => row !== undefined);
+    return find(form.table, key).filter((row) => row !== undefined);
   } catch {
     // The object has no valid key, or the table is a projection that is not built yet.
     return [];

@@ -6,7 +6,7 @@ import { createRecorders } from '../../../store/facade.js';
 import { detached, platform, SESSIONS } from '../../../core/facade.js';
 import { NODE, type NodeInternals } from '../../../fsm/node/node-internals.js';
 import { ENCODE_CALL, type ReplicatedFsm } from '../../../fsm/replicated-fsm.js';
-import { tableOf } from '../access/policy.js';
+import { tableOf, type Policy } from '../access/policy.js';
 import type { Reply } from '../http/exchange.js';
 import { invalidOption } from '../limits.js';
 import type { AnyServeOptions } from '../options.js';
@@ -20,6 +20,7 @@ import { CommandTurns } from './command-turns.js';
 import { createJobs, type JobSettings } from './create-jobs.js';
 import { describeCommands } from './describe-commands.js';
 import type { Executor } from './executor.js';
+import { rowWithholder } from './forbidden-rows.js';
 import { machineExecutor } from './machine-executor.js';
 import { nodeExecutor } from './node-executor.js';
 import { askWriter } from './other-writer.js';
@@ -44,6 +45,8 @@ export interface CommandsRoute extends Route {
 interface SharedParts {
   readonly settings: JobSettings;
   readonly turns: CommandTurns;
+  /** Undefined if results are sent with all their rows. */
+  readonly resultPolicy: Policy | undefined;
   readonly forward: AnyServeOptions['forward'];
 }
 
@@ -68,7 +71,8 @@ export function commandsRoute(served: object, parts: ReadParts, options: AnyServ
     trace: options.trace,
     onError,
   };
-  const shared = { settings, turns: new CommandTurns(), forward: options.forward };
+  const resultPolicy = options.hideInResults === false ? undefined : policy;
+  const shared = { settings, resultPolicy, turns: new CommandTurns(), forward: options.forward };
   const hasUndo = !(ENCODE_CALL in served) && own.some(({ undo }) => undo !== undefined);
   const describe: Route['describe'] = (schemas) =>
     describeCommands(hasUndo ? byName(all).values() : own, limits, schemas);
@@ -94,10 +98,15 @@ function handlerOf(
   served: object,
   parts: ServerParts,
   executor: Executor | undefined,
-  { settings, turns, forward }: SharedParts,
+  { settings, resultPolicy, turns, forward }: SharedParts,
 ): Route['handle'] {
-  const { limits, users } = parts;
-  const runner = executor && { executor, bound: new OutcomeBound(parts, settings.retention.idMs, executor.now) };
+  const { limits, users, reader } = parts;
+  const runner = executor && {
+    executor,
+    bound: new OutcomeBound(parts, settings.retention.idMs, executor.now),
+    reader,
+    withholdRows: resultPolicy && rowWithholder(parts, resultPolicy),
+  };
   return async (context: RequestContext): Promise<Reply> => {
     const json = await context.json();
     const body = readRequest(json, limits);

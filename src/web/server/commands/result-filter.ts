@@ -18,7 +18,7 @@ export type FilterResult = (value: unknown, tx?: object) => unknown;
 
 export type ResultFilters = (user: User, store: ServedStore) => FilterResult;
 
-/** Implements `hideInResults`. Undefined if results need no filter. */
+/** Implements `hideInResults` for fields. Undefined if no rule hides any. */
 export function resultFilters(policy: Policy, options: AnyServeOptions): ResultFilters | undefined {
   const { hideInResults = true, access = {} } = options;
   if (!hideInResults || Object.values(access).every((rule) => rule!.hide === undefined)) return undefined;
@@ -35,7 +35,7 @@ export function resultFilters(policy: Policy, options: AnyServeOptions): ResultF
 
   function strip(value: unknown, user: User, find: FindRows): unknown {
     let hidden: readonly HiddenField[] | undefined;
-    return withoutFields(value, (object) => {
+    return mapObjects(value, (object) => {
       hidden ??= policy.hiddenFields(user);
       return hidden.reduce((rest, field) => {
         const path = pathIn(object, field, find);
@@ -65,7 +65,7 @@ export function otherReleaseFilters(policy: Policy, options: AnyServeOptions): R
     });
     const forms = [...ownForms, ...others];
     const find = finder(store, undefined);
-    return withoutFields(value, (object) => {
+    return mapObjects(value, (object) => {
       const isHidden = (field: string): boolean =>
         tables.some(
           (one, i) =>
@@ -95,8 +95,8 @@ export function filterRefusal(refusal: Refusal, filter: FilterResult | undefined
   return filter === undefined || refusal.data === undefined ? refusal : { ...refusal, data: filter(refusal.data) };
 }
 
-/** Copies data with only the fields that `visibleOf` leaves in each of its objects. */
-function withoutFields(data: unknown, visibleOf: (object: Row) => Row): unknown {
+/** Copies data with only what `visibleOf` leaves of each of its objects. Outer objects come first. */
+export function mapObjects(data: unknown, visibleOf: (object: Row) => Row | null): unknown {
   if (typeof data !== 'object') return data;
   const copies = new Map<unknown, unknown>();
   const copy = (value: unknown): unknown => {
@@ -104,10 +104,10 @@ function withoutFields(data: unknown, visibleOf: (object: Row) => Row): unknown 
     if (copies.has(value)) return copies.get(value);
     // Preserve cycles, so that the store refuses a cyclic result as it does without a filter.
     copies.set(value, value);
-    copies.set(value, Array.isArray(value) ? value.map(copy) : copyObject(value));
+    copies.set(value, Array.isArray(value) ? value.map(copy) : copyObject(visibleOf(value)));
     return copies.get(value);
   };
-  const copyObject = (object: Row): Row =>
-    Object.fromEntries(Object.entries(visibleOf(object)).map(([name, item]) => [name, copy(item)]));
+  const copyObject = (object: Row | null): Row | null =>
+    object && Object.fromEntries(Object.entries(object).map(([name, item]) => [name, copy(item)]));
   return copy(data);
 }

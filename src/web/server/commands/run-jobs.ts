@@ -9,14 +9,19 @@
 import { settled, type Steps } from '../../../core/facade.js';
 import type { CommandOutcome } from '../../protocol/commands.js';
 import { ProblemError } from '../http/problems.js';
+import type { StateReader } from '../resources/state-reader.js';
 import type { CommandAnswer } from './command-answer.js';
 import type { Executed, Executor, Job } from './executor.js';
+import type { WithholdRows } from './forbidden-rows.js';
 import type { Admission, NoRoom, OutcomeBound } from './outcome-bound.js';
 import { filterRefusal } from './result-filter.js';
 
 export interface JobRunner {
   readonly executor: Executor;
   readonly bound: OutcomeBound;
+  readonly reader: StateReader;
+  /** Undefined if results are sent with all their rows. */
+  readonly withholdRows: WithholdRows | undefined;
 }
 
 interface Group {
@@ -28,6 +33,16 @@ interface Group {
 /** Reads all jobs, runs them, and adds their outcomes to the answer. If the store fails, some of them may have run. */
 export function* runJobs(reading: Steps<readonly Job[]>, runner: JobRunner, answer: CommandAnswer): Steps<void> {
   const jobs = yield* reading;
+  // Keep the states by which the rows of results are judged, however little history the store keeps.
+  const pin = runner.withholdRows && runner.reader.states.pin(runner.reader.states.head);
+  try {
+    yield* runInOrder(jobs, runner, answer);
+  } finally {
+    pin?.release();
+  }
+}
+
+function* runInOrder(jobs: readonly Job[], runner: JobRunner, answer: CommandAnswer): Steps<void> {
   const { executor, bound } = runner;
   let refused: NoRoom | undefined;
   const admit = ({ call }: Job): Admission => {
@@ -43,7 +58,7 @@ export function* runJobs(reading: Steps<readonly Job[]>, runner: JobRunner, answ
       const early = all.findIndex(({ result }) => result.kind === 'early');
       if (early === 0) throw outOfOrder();
       for (const executed of early < 0 ? all : all.slice(0, early)) {
-        answer.add(outcomeOf(executed, jobs[answer.count]!));
+        answer.add(yield* outcomeOf(executed, jobs[answer.count]!, runner));
         yield;
       }
     } else if (executor.sync !== undefined && !request.hasSynced) {
@@ -99,14 +114,20 @@ function withoutPredecessor(job: Job): Job {
 }
 
 /** Builds the outcome to send, filtered if needed: state machines store it whole, as does `hideInResults: false`. */
-function outcomeOf({ result, position, isFiltered }: Executed, job: Job): CommandOutcome {
-  const { kind, value, refusal } = result;
+function* outcomeOf(executed: Executed, job: Job, { withholdRows }: JobRunner): Steps<CommandOutcome> {
+  const { result, position, isFiltered } = executed;
   const { filter } = job;
+  let { value, refusal } = result;
+  if (withholdRows !== undefined) {
+    if (refusal === undefined) value = yield* withholdRows(value, job, position);
+    else if (refusal.data !== undefined)
+      refusal = { ...refusal, data: yield* withholdRows(refusal.data, job, position) };
+  }
   const outcome: CommandOutcome =
     refusal === undefined
       ? { status: 'accepted', position, value: filter === undefined || isFiltered ? value : filter(value) }
       : { status: 'rejected', position, ...filterRefusal(refusal, filter) };
-  return kind === 'repeated' ? { ...outcome, repeated: true } : outcome;
+  return result.kind === 'repeated' ? { ...outcome, repeated: true } : outcome;
 }
 
 function outOfOrder(): ProblemError {
