@@ -33,17 +33,9 @@ interface Group {
 /** Reads all jobs, runs them, and adds their outcomes to the answer. If the store fails, some of them may have run. */
 export function* runJobs(reading: Steps<readonly Job[]>, runner: JobRunner, answer: CommandAnswer): Steps<void> {
   const jobs = yield* reading;
+  const { executor, bound, reader, withholdRows } = runner;
   // Keep the states by which the rows of results are judged, however little history the store keeps.
-  const pin = runner.withholdRows && runner.reader.states.pin(runner.reader.states.head);
-  try {
-    yield* runInOrder(jobs, runner, answer);
-  } finally {
-    pin?.release();
-  }
-}
-
-function* runInOrder(jobs: readonly Job[], runner: JobRunner, answer: CommandAnswer): Steps<void> {
-  const { executor, bound } = runner;
+  using _states = withholdRows && { [Symbol.dispose]: reader.states.pin(reader.states.head).release };
   let refused: NoRoom | undefined;
   const admit = ({ call }: Job): Admission => {
     if (refused === undefined) return bound.admit(call);

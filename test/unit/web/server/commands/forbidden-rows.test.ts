@@ -187,6 +187,12 @@ it('repeats an inserted row after a restart, when the states have to be loaded',
   }
 });
 
+it('keeps no history after the answer', async () => {
+  const store = createStore({ ...definitions, keep: { batches: 0 } });
+  await (await seeded(store)).send('give');
+  expect(store.holders()).toEqual([]);
+});
+
 it('sends every row with hideInResults: false', async () => {
   const { send } = await seeded(createStore(definitions), { hideInResults: false });
   expect([(await send('report')).value, (await send('reject')).data.docs[0].text]).toEqual([

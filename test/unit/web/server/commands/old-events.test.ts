@@ -73,7 +73,9 @@ async function open(medium: BlockMedium, options: object = {}, limits: object = 
   const errors: unknown[] = [];
   const onError = (error: unknown) => void errors.push(error);
   const store = await openStore({ tables, events, log, keep: { batches: 3 }, retain: 'all', onError });
-  const handler = serve(store, { commands, limits, onError, authenticate: () => ({ user: { id: 'u' } }) });
+  const authenticate = () => ({ user: { id: 'u' } });
+  // With `hideInResults`, a request keeps new batches in memory until it is answered.
+  const handler = serve(store, { commands, limits, onError, authenticate, hideInResults: false });
   onTestFinished(() => {
     handler.close();
     return store.close();

@@ -256,7 +256,7 @@ describe('a record', () => {
         Array.from({ length: 20 }, () => ({ name: 'ignore', input: 'x'.repeat(20_000) })),
       ),
     );
-    expect(store.retainedFrom).toBeGreaterThan(10);
+    await expect.poll(() => store.retainedFrom).toBeGreaterThan(10);
     expect(recordedCommand(store.batch(20))).toMatchObject({ incomplete: undefined, outcome: { status: 'accepted' } });
   });
 });

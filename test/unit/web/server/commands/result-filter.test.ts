@@ -84,7 +84,8 @@ describe('by default', () => {
       const store = deskStore();
       store.addTable('offers', table(t.strict({ id: t.number, cost: t.number }), { primaryKey: 'id' }));
       store.transact((tx) => (tx as unknown as Offers).offers.insert(offer));
-      expect((await served(body as Body, undefined, store).send()).value).toEqual(value);
+      const access = { ...deskAccess, offers: { read: true } };
+      expect((await served(body as Body, { access }, store).send()).value).toEqual(value);
     });
   });
 
@@ -110,7 +111,11 @@ describe('by default', () => {
   });
 
   it('the answers of a state machine lack hidden fields', async () => {
-    const commands = commandsOf((tx) => tx.projects.insert({ id: 'a', budget: 1 }));
+    const commands = commandsOf((tx) => {
+      const project = tx.projects.insert({ id: 'a', budget: 1 });
+      tx.members.insert({ project: 'a', user: 'ada' });
+      return project;
+    });
     const fsm = createFsm({ tables: { ...deskTables, ...sessionTables() }, commands });
     const propose = (data: Uint8Array) => fsm.apply({ index: fsm.appliedIndex + 1, term: 1, data });
     const post = poster(serve(fsm, { authenticate, commands, propose, access: deskAccess }));
