@@ -89,14 +89,15 @@ function hasOutcome(view: View<Tables>, call: Call): boolean {
 function matchesOf({ object, form }: Candidate, rights: Rights, run: Run, isExact: boolean): readonly Match[] {
   const matchOf = (row: Row): Match => ({ object, form, row, isAllowed: rights.mayRead(form.table, row, run) });
   let stored: Row | undefined;
+  let isKnown = isExact;
   try {
     stored = (run.view as View<Tables>)[form.table]!.get(keyOfObject(object, form)) as Row | undefined;
   } catch (error) {
     if (error instanceof MemoirError && error.code === 'KeyInvalid') return [];
-    isExact = false;
+    isKnown = false;
   }
   const found = stored === undefined ? [] : [matchOf(stored)];
-  const own = !isExact && isAlike(object, form) ? matchOf({ ...stored, ...object }) : undefined;
+  const own = !isKnown && isAlike(object, form) ? matchOf({ ...stored, ...object }) : undefined;
   return own?.isAllowed === false ? [...found, own] : found;
 }
 

@@ -35,7 +35,8 @@ export function* runJobs(reading: Steps<readonly Job[]>, runner: JobRunner, answ
   const jobs = yield* reading;
   const { executor, bound, reader, withholdRows } = runner;
   // Keep the states by which the rows of results are judged, however little history the store keeps.
-  using _states = withholdRows && { [Symbol.dispose]: reader.states.pin(reader.states.head).release };
+  const pin = withholdRows && reader.states.pin(reader.states.head);
+  using _pinned = { [Symbol.dispose]: () => pin?.release() };
   let refused: NoRoom | undefined;
   const admit = ({ call }: Job): Admission => {
     if (refused === undefined) return bound.admit(call);
