@@ -133,7 +133,7 @@ const deployments = {
     return seeded(stores, { storeOf: () => 'acme', createStore: true });
   },
   'a state machine': () => machine(),
-  'a state machine that lags': () => machine(5),
+  'a state machine that lags': () => machine(30),
   'a leader': async () => seeded(await singleNode({ tables, commands })),
   'a follower': async () => seeded((await upgradedNode({ tables, commands }, { tables, commands })).node),
 };
