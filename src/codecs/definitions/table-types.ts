@@ -254,6 +254,7 @@ export interface TableOptions<R, P, I> {
    * The field that holds a row's expiry time: a Date, or milliseconds since 1970. From that time on, transactions do
    * not see the row. A row with no value in the field never expires. Writing a time between 1970 and March 1973 is
    * refused with `RowInvalid`, as seconds or a duration, unless the store's clock is that early too. 0 is allowed.
+   * If a stored row has such a time, opening or restoring fails with `SchemaIncompatible`, and no row is deleted.
    *
    * If rows have expired while the store was closed, a writer deletes them before `openStore` resolves. Until the
    * deletion is committed, reads outside a transaction still see an expired row: a replica waits for the writer, a node

@@ -36,7 +36,8 @@ import { checkMigrationSteps, type MigrationStep } from './migration-steps.js';
  * If the log has a field only under a name from before its `aliases`, the step gets it under the oldest of its names
  * that it uses. To find that name, memoir calls the step several times for the row.
  *
- * A deployed step must keep its number. A release that has moved one to a higher number is refused.
+ * A deployed step must keep its number. A release that has moved one to a higher number is refused. So is an edited
+ * step if an update or a snapshot has stored another result of it: correct such rows in a further step.
  */
 export type Migrate<S extends Tables> = {
   readonly [N in keyof S]?: {

@@ -1,6 +1,6 @@
 // Stored rows know a step only by its number. If a deployed step moves to a higher number, as in a Git merge, it runs
 // again on the rows that it has converted. So a writer records a digest of each step's text, which the next release is
-// compared with. A step may change its text at any time: only the same text under a higher number is refused.
+// compared with. This file refuses only the same text under a higher number. `checkEditedSteps` handles another text.
 
 import { MemoirError } from '../../platform/errors.js';
 import { digestOf } from '../schema-history/digests.js';

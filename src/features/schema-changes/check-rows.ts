@@ -6,6 +6,7 @@ import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { narrowsNumbers } from '../../codecs/evolution/incompatibilities.js';
 import { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import { TraversalLimits } from '../../codecs/values/traversal-limits.js';
+import type { Engine } from '../../engine/tables/engine.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { ReadableLog } from '../../log/byte-log.js';
 import { messageOf } from '../../platform/error-message.js';
@@ -14,6 +15,7 @@ import { platform } from '../../platform/platform.js';
 import { inSlices, SLICE_MS, TimeSlice } from '../../platform/scheduling/time-slices.js';
 import type { ProjectionParts } from '../../projections/projections-feature.js';
 import { entryDecoder, logReadOptions } from '../encoding/stored-batches.js';
+import { checkStoredTimes } from '../expiry/check-stored-times.js';
 import type { LoadedState } from '../snapshots/snapshot-loader.js';
 import { hasNewCodecs } from './codec-changes.js';
 import type { CodecCheck } from './codec-check.js';
@@ -28,17 +30,23 @@ type EventTypes = ReadonlyMap<string, EventDefinition>;
 /**
  * Checks the current rows of a store. Yields before each step.
  *
- * @param needsUpgrade true to leave the migrated rows to the last transaction of the upgrades
+ * @param needsUpgrade true to leave `checkFinalRows` to the last transaction of the upgrades
  */
 export function* checkRows(parts: CheckedParts, needsUpgrade = false): Generator<undefined> {
   yield* parts.settings.codecCheck.checkRows(parts);
-  if (!needsUpgrade) yield* checkMigratedRows(parts.engine, parts.settings);
+  if (!needsUpgrade) yield* checkFinalRows(parts.engine, parts.settings, parts.log.lastAt);
+}
+
+/** The checks of values that an upgrade may still correct. @param at the time of the newest batch */
+export function* checkFinalRows(engine: Engine, settings: MigratedSettings, at: number): Generator<undefined> {
+  yield* checkMigratedRows(engine, settings);
+  checkStoredTimes(engine, settings.rules, at);
 }
 
 /** Checks the rows of a snapshot, before they replace those of a store or begin a log. */
-export async function checkLoadedRows({ engine, releases }: LoadedState, settings: Settings): Promise<void> {
+export async function checkLoadedRows({ engine, releases, at }: LoadedState, settings: Settings): Promise<void> {
   for await (const _ of inSlices(settings.codecCheck.checkTables(engine), SLICE_MS, platform));
-  for await (const _ of inSlices(checkMigratedRows(engine, { ...settings, releases }), SLICE_MS, platform));
+  for await (const _ of inSlices(checkFinalRows(engine, { ...settings, releases }, at), SLICE_MS, platform));
 }
 
 /**

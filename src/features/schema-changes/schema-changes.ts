@@ -11,6 +11,7 @@ import { createIndex } from '../../engine/tables/create-index.js';
 import { definitionsOf } from '../../engine/tables/engine-definitions.js';
 import type { TableState } from '../../engine/tables/table-state.js';
 import { checkExpiringTables, expiringNames } from '../expiry/check-expiring-tables.js';
+import { checkStoredTime } from '../expiry/check-stored-times.js';
 import type { ExpiryParts } from '../expiry/expiry-feature.js';
 import { expiryIndexName, withExpiryIndex } from '../expiry/expiry-index.js';
 import type { ProjectionParts } from '../../projections/projections-feature.js';
@@ -109,7 +110,7 @@ export class SchemaChanges {
     this.#parts.liveQueries.onIndexDropped(index);
   }
 
-  /** Adds an empty table. @param rows the rows that it will get, which are checked against its references */
+  /** Adds an empty table. @param rows the rows that it will get, whose references and expiry times are checked */
   addTable(name: string, table: Table, rows: readonly Row[]): void {
     this.#checkCallable();
     const { engine, settings, quotas, expirer, onTableAdded } = this.#parts;
@@ -123,6 +124,7 @@ export class SchemaChanges {
     const expiring = [...expiringNames(definitionsOf(engine)), ...expiringNames(added)];
     checkExpiringTables(expiring, [...linker.references.all, ...linked.references]);
     checkAddedRows(engine, name, { ...linked, definition }, rows, onError);
+    for (const row of rows) checkStoredTime(name, definition, row, this.#parts.log.lastAt);
     linker.addTable(name, table, linked);
     engine.addTable(name, definition);
     enforceReferences(this.#parts);

@@ -12,6 +12,7 @@ import { MemoirError, show } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { inSlices, SLICE_MS } from '../../platform/scheduling/time-slices.js';
 import type { EncodingParts } from '../encoding/encoding-feature.js';
+import { checkStoredTimes } from '../expiry/check-stored-times.js';
 import type { LoadedState } from '../snapshots/snapshot-loader.js';
 import type { VerifiedSnapshotFile } from '../snapshots/verified-snapshot.js';
 import { refuseLostData, warnOfDroppedData } from './dropped-data.js';
@@ -39,6 +40,7 @@ export async function prepareBareRestore(
     checkDescent(next ?? snapshot.lineage, loaded.sequences, settings.machine!.bare!.lineage);
     const search = snapshot.readWith((file) => refuseLostData(settings, file));
     for await (const _ of inSlices(search, SLICE_MS, platform));
+    checkStoredTimes(loaded.engine, settings.rules, loaded.at);
   } else if (settings.drop === DROP_UNDEFINED) warnOfDroppedData(settings, snapshot.schema, loaded.sequences);
 }
 

@@ -106,7 +106,7 @@ async function offsetBeforeRelease(settings: Settings, { name }: UpgradeDefiniti
 }
 
 /** The log without its entries and snapshots after an offset. */
-function upTo(log: ReadableLog, head: number): ReadableLog {
+export function upTo(log: ReadableLog, head: number): ReadableLog {
   const { lineage, floor, shelf } = log;
   return { lineage, floor, head, shelf, read: (from) => log.read(from, head) };
 }

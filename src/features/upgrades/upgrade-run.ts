@@ -7,7 +7,7 @@ import { checkStep } from '../../txn/body-result.js';
 import { PublicTransaction } from '../../txn/transaction.js';
 import { NO_OPTIONS, type AnyBody, type AnyTransactOptions } from '../../txn/transaction-runner.js';
 import { checkStoredReferences } from '../references/check-stored-references.js';
-import { checkMigratedRows } from '../schema-changes/migrated-rows.js';
+import { checkFinalRows } from '../schema-changes/check-rows.js';
 import type { OldView } from './old-state.js';
 import { afterEarlierUpgrades } from './upgraded-state.js';
 import { recordUpgrade, type UpgradeParts } from './upgrades-feature.js';
@@ -137,7 +137,7 @@ export class UpgradeRun {
 
   #bodyOf(upgrade: UpgradeDefinition, old: OldView, { rows, state }: Portion, isLast: boolean): AnyBody {
     const { name, run, portions } = upgrade;
-    const { engine, settings } = this.#parts;
+    const { engine, log, settings } = this.#parts;
     const hasWork = portions === undefined || rows.length > 0;
     return (tx) => {
       const result = hasWork ? run(old.facade, tx, rows) : undefined;
@@ -151,7 +151,7 @@ export class UpgradeRun {
       // Rows that break a reference would prevent the store from opening, so they must not be committed.
       for (const _ of checkStoredReferences(engine.tables, settings.references, () => {}));
       // Checked only now, since an upgrade may fill a field in which a step has left a placeholder.
-      for (const _ of checkMigratedRows(engine, settings));
+      for (const _ of checkFinalRows(engine, settings, log.lastAt));
       return undefined;
     };
   }

@@ -17,7 +17,7 @@ export async function newestSchema(log: ReadableLog): Promise<StoreSchema | unde
 }
 
 /** The schema of the newest snapshot with an intact header. Skips damaged snapshots, which recovery reports. */
-export async function snapshotSchema({ shelf, head }: ReadableLog) {
+export async function snapshotSchema({ shelf, head }: Pick<ReadableLog, 'shelf' | 'head'>) {
   for (const offset of await shelf.list()) {
     if (offset > head) continue;
     try {

@@ -2,8 +2,7 @@
 
 import { StoredMetadata } from '../../features/encoding/stored-metadata.js';
 import { forEachInSlices } from '../../features/erasure/storage/history.js';
-import { checkPastValues, checkRows } from '../../features/schema-changes/check-rows.js';
-import { checkMigratedRows } from '../../features/schema-changes/migrated-rows.js';
+import { checkFinalRows, checkPastValues, checkRows } from '../../features/schema-changes/check-rows.js';
 import { dropSnapshotsAfterHead } from '../../features/snapshots/newest-snapshot.js';
 import { LateWrites } from '../../features/upgrades/late-writes.js';
 import { pendingUpgrades } from '../../features/upgrades/pending-upgrades.js';
@@ -15,6 +14,7 @@ import type { CommitterParts, FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
 import { checkNewRelease } from '../planning/check-release.js';
 import type { Recovery } from '../recovery/recover-store.js';
+import { checkEditedSteps } from './edited-steps.js';
 import { initializeLog } from './initialize-log.js';
 import { checkToolDefinitions } from './tool-definitions.js';
 
@@ -66,7 +66,8 @@ export async function checkDefinitions(parts: FullParts, log: ReadableLog): Prom
 export async function checkData(recovery: Recovery, log: ReadableLog, hasCheckedCodecs = false): Promise<void> {
   const { parts, schemas, snapshotHead } = recovery;
   await new LateWrites(parts).checkLog(log, schemas.list(snapshotHead));
-  if (hasCheckedCodecs) await forEachInSlices(checkMigratedRows(parts.engine, parts.settings));
+  if (hasCheckedCodecs) await forEachInSlices(checkFinalRows(parts.engine, parts.settings, parts.log.lastAt));
   else await forEachInSlices(checkRows(parts, pendingUpgrades(parts).length > 0));
   await checkPastValues(parts, log, hasCheckedCodecs);
+  await checkEditedSteps(parts.settings, log);
 }

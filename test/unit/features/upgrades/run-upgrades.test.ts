@@ -210,7 +210,7 @@ describe('an upgrade of a log', () => {
     const session = { id: t.Int, until: t.number };
     const oldSessions = table(t.strict({ ...session, user: t.string }), { primaryKey: 'id' });
     const older = await openStore({ tables: { sessions: oldSessions }, log: medium.plan() });
-    await older.transact((tx) => [1, 2, 3].map((id) => tx.sessions.insert({ id, until: 1000, user: 'ada' })));
+    await older.transact((tx) => [1, 2, 3].map((id) => tx.sessions.insert({ id, until: 1e12, user: 'ada' })));
     await older.close();
     const newer = {
       sessions: table(t.strict({ ...session, by: t.string }), {
