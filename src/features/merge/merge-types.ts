@@ -69,7 +69,7 @@ export interface MergePreview<S extends Tables, E extends Events = NoEvents> {
  *
  * - `later`: a command after the replay would have written something else. Remedy: pass `catchUp`.
  * - `outcome`: a command that failed now succeeds, or the reverse. Remedy: `exclude` it in a new fork, to keep what
- *   happened.
+ *   happened, or accept it, to take the new outcome.
  * - `skipped`: an accepted command could not run again. Remedy: check that it needs no correction.
  * - `event`: a command emits more events of a type than it did. Remedy: accept it, and pass `events: true`.
  * - `projection`: a batch now lacks or changes an event that a projection of the parent folds. The log's events stay,

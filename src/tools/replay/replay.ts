@@ -18,9 +18,8 @@ import { ReplayTarget } from './running/replay-target.js';
  * otherwise. Not all nondeterminism is noticed. The replay misses `node:crypto` values in non-key fields, and ids
  * swapped between rows of one table.
  *
- * If a handler rejects a command that originally succeeded, the replay assumes that this is intended in two cases: no
- * earlier batch differed, or the handler rejects without reading data. `differences` then lists the command, but there
- * is no warning.
+ * If a handler rejects a command that originally succeeded and wrote something, the fork lacks those writes. A merge
+ * then fails with the warning `outcome`, until you accept that warning or `exclude` the command.
  *
  * In a cluster, the leader records the commands of servers and of `node.run`, and `replay` takes `node.store`. It
  * compares the answer of a `node.run` only if the call had an `id`.

@@ -5,7 +5,6 @@ import type { Tables } from '../../../codecs/definitions/table-types.js';
 import { TIMERS_TABLE } from '../../../codecs/schema/table-roles.js';
 import { equalPlain } from '../../../codecs/values/equality.js';
 import { isPlainObject } from '../../../codecs/values/plain-data.js';
-import { Rejection } from '../../../features/commands/rejection.js';
 import { followersOf } from '../../../features/erasure/refolding/followers.js';
 import { GENERATED_KEY } from '../../../features/merge/fork-timers.js';
 import type { ReplayWarning } from '../../../features/merge/merge-types.js';
@@ -77,7 +76,7 @@ export class Warnings {
     const { parts, link } = this.#target;
     const before = programChanges(parts, batch);
     const after = programChanges(parts, replayed.batch);
-    if (replayed.outcome.status === 'rejected') this.#checkRejected(batch, rerun, replayed);
+    if (replayed.outcome.status === 'rejected') this.#checkRejected(batch, replayed);
     else if (rerun.outcome.status === 'accepted') this.#checkIds(batch, before, after);
     else if (after.length + replayed.batch.events.length > 0)
       this.add('outcome', batch, 'failed, and now succeeds, though its user may have tried again: `exclude` it');
@@ -124,12 +123,10 @@ export class Warnings {
     warnings.push(Object.freeze(warning));
   }
 
-  /** Warns of a new rejection, unless it is the intended fix: one that no earlier difference can have caused. */
-  #checkRejected(batch: AnyBatch, rerun: Rerun, { outcome, hasCrashed }: Replayed): void {
-    const { parts, firstDifference, isCopy } = this.#target;
+  /** Warns of a new rejection even if it is the intended fix, since a merge would remove what the command wrote. */
+  #checkRejected(batch: AnyBatch, { outcome }: Replayed): void {
+    const { parts } = this.#target;
     if (outcome.status === 'accepted' || programChanges(parts, batch).length + batch.events.length === 0) return;
-    // A rejection during a merge (`isCopy`) always warns, because no replay report shows it to the user.
-    if (hasCrashed !== true && !isCopy && (firstDifference >= batch.offset || rejectsWithoutReading(rerun))) return;
     const advice = 'accept this to take it back, or `exclude` it to keep it';
     this.add('outcome', batch, `succeeded, and now fails with ${outcome.code}: ${advice}`);
   }
@@ -181,18 +178,6 @@ export class Warnings {
 
   #rowOf(table: string, key: unknown) {
     return this.#target.parts.engine.tables.get(table)?.rowByKey(tupleOf(key));
-  }
-}
-
-/** True if the handler rejects without using anything of the transaction but `at`, so no state is the cause. */
-function rejectsWithoutReading({ execute, run: { at } }: Rerun): boolean {
-  const used = new Set<string | symbol>();
-  const get = (_: object, name: string | symbol): unknown => (name === 'at' ? at : void used.add(name));
-  try {
-    execute(new Proxy({}, { get }) as never);
-    return false;
-  } catch (error) {
-    return error instanceof Rejection && used.size === 0;
   }
 }
 

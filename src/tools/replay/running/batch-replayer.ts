@@ -3,7 +3,7 @@
 // - The base of the fork moves with that commit, so a replay can stop anywhere, and a merge or a replay can follow.
 // - What a handler or a constraint throws is an outcome. A failure of the fork, its log or `resolve` ends the replay.
 
-import { Rejection, rejectionReason } from '../../../features/commands/rejection.js';
+import { rejectionReason } from '../../../features/commands/rejection.js';
 import { optionalDetails } from '../../../features/commands/run-once.js';
 import type { AnyConflict, AnyResolve } from '../../../features/merge/conflicts.js';
 import type { RecordedOutcome } from '../../../features/recorded-commands/recorded-command.js';
@@ -29,8 +29,6 @@ export interface Replayed {
   readonly batch: AnyBatch;
   readonly outcome: RecordedOutcome;
   readonly conflicts?: readonly AnyConflict[];
-  /** True if a handler has failed with anything but a `Rejection`. */
-  readonly hasCrashed?: boolean;
   /** The global that the handler used to read the clock or get a random value, if any. */
   readonly impurity?: string | undefined;
 }
@@ -102,7 +100,7 @@ export class BatchReplayer {
         return { name: rerun.name, reason: 'history' };
       const outcome = rejectionOf(error);
       const batch = target.commit(original, rejectedMeta(meta, outcome.code), NOTHING);
-      return { batch, outcome, hasCrashed: !(error instanceof Rejection), impurity };
+      return { batch, outcome, impurity };
     }
   }
 

@@ -21,8 +21,6 @@ export class ReplayTarget {
   readonly parts: FullParts;
   readonly numbers: OriginalNumbers;
   isBusy = false;
-  /** True for the temporary copy of a fork on which a merge replays later batches. */
-  isCopy = false;
   /** The offset of the store's first batch that may have a different result in the fork. */
   firstDifference = Infinity;
   /** The rows that the replays onto this fork have corrected. */
@@ -47,7 +45,6 @@ export class ReplayTarget {
   /** A target on a copy of the fork, for further batches. The caller must close its link. */
   async copy(signal: Abort | undefined): Promise<ReplayTarget> {
     const copy = new ReplayTarget(await this.link.copy(signal));
-    copy.isCopy = true;
     copy.numbers.adopt(this.numbers);
     copy.firstDifference = this.firstDifference;
     copy.differentRows.apply('after', this.differentRows.list());

@@ -68,17 +68,36 @@ describe('a command that succeeded and now fails', () => {
     ),
   });
 
-  it.each([
-    [new Rejection('Banned', 'not for sale'), []],
-    [new TypeError('a new bug'), ['outcome 1 order']],
-  ])('with %s blocks the merge with the warnings %j', async (error, expected) => {
+  const banned = failing(new Rejection('Banned', 'not for sale'));
+
+  it.each([new Rejection('Banned', 'not for sale'), new TypeError('a bug')])(
+    'with %s blocks the merge',
+    async (error) => {
+      const { store, send } = recordedShop();
+      await send('order', 'tea');
+      expect(await refusals(store, (await replayed(store, failing(error))).onto)).toEqual(['outcome 1 order']);
+      expect(store.now().orders.size).toBe(1);
+    },
+  );
+
+  it('loses its rows if the warning is accepted, and keeps them if it is excluded', async () => {
     const { store, send } = recordedShop();
-    await send('order', 'tea');
-    expect(await refusals(store, (await replayed(store, failing(error))).onto)).toEqual(expected);
-    expect(store.now().orders.size).toBe(expected.length);
+    for (const item of ['tea', 'jam']) await send('order', item);
+    const { onto } = await replayed(store, banned, { exclude: ({ offset }) => offset === 1 });
+    expect(await refusals(store, onto)).toEqual(['outcome 2 order']);
+    await store.merge(onto, { ignoreWarnings: ['outcome'] });
+    expect(Array.from(store.now().orders.scan(), ({ item }) => item)).toEqual(['tea']);
   });
 
-  it('blocks the merge after other corrections, unless it read nothing and is in a replay report', async () => {
+  it('does not block the merge if it has written nothing', async () => {
+    const order = command(t.string, () => undefined, { allow: true });
+    const { store, send } = recordedShop({}, { commands: { order } });
+    await send('order', 'tea');
+    const { onto, report } = await replayed(store, banned);
+    expect([report.counts.different, await refusals(store, onto)]).toEqual([1, []]);
+  });
+
+  it('blocks the merge after other corrections, also if it comes after the replay', async () => {
     const order = command(
       t.string,
       (tx, item) => {
@@ -90,24 +109,9 @@ describe('a command that succeeded and now fails', () => {
     for (const item of ['junk', 'tea']) await send('order', item);
     const { onto } = await replayed(store, { ...doubling, order });
     await send('order', 'jam');
-    expect(await refusals(store, onto, { catchUp: true })).toEqual(['outcome 4 order', 'outcome 5 order']);
-  });
-
-  it('is known to have read rows even if it turns every error into a rejection', async () => {
-    const order = command(
-      t.string,
-      (tx) => {
-        try {
-          if (tx.accounts.getOrThrow('a').balance > 10) throw new Error('too rich');
-        } catch {
-          throw new Rejection('Refused', 'no');
-        }
-      },
-      { allow: true },
+    expect(await refusals(store, onto, { catchUp: true })).toEqual(
+      [3, 4, 5].map((offset) => `outcome ${offset} order`),
     );
-    const { store, send } = await withDeposits(10);
-    await send('order', 'tea');
-    expect(await refusals(store, (await replayed(store, { ...doubling, order })).onto)).toEqual(['outcome 3 order']);
   });
 
   it('blocks the merge if the replay of an earlier, corrected command has changed the rows that it uses', async () => {
