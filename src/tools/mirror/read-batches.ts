@@ -16,3 +16,13 @@ export async function* readBatches(store: Source, first: number, last: Position)
   }
   throw new MemoirError('StoreClosed', 'the store of the mirror is closed');
 }
+
+/** Undefined if retention has deleted the batch. */
+export async function timeOfBatch(store: Source, from: number): Promise<number | undefined> {
+  try {
+    for await (const batch of store.follow({ from, erasures: 'handled', label: LABEL })) return (batch as AnyBatch).at;
+  } catch (error) {
+    if (!(error instanceof MemoirError && error.code === 'OffsetCompacted')) throw error;
+  }
+  return undefined;
+}

@@ -16,7 +16,7 @@ import type { Query, Session } from './databases/database.js';
 import { KeptEvents } from './kept-events.js';
 import { eventValues, keyOf, rowValues, type Values } from './layout/layout.js';
 import { Leftovers } from './leftovers.js';
-import { readBatches } from './read-batches.js';
+import { readBatches, timeOfBatch } from './read-batches.js';
 import { redactEvents } from './redact-events.js';
 import { deleteRows, RowWriter } from './row-writer.js';
 import type { MirrorSettings } from './settings.js';
@@ -152,7 +152,7 @@ export class Updater {
       state.digest === layout.digest &&
       (await new TableChanges(session, this.#settings).isIntact()) &&
       // If the history cannot confirm the state, trust it only if this mirror was running, and so saw any restore.
-      ((await isInHistory(store, state)) ?? this.#own !== undefined) &&
+      ((await isInHistory(store, state, store.retainedFrom, (offset) => timeOfBatch(store, offset))) ?? this.#own !== undefined) &&
       state.lastErasure === store.lastErasure &&
       state.releases === this.#releases() &&
       (state.versions ?? versions()) === versions() &&

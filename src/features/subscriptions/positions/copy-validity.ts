@@ -16,7 +16,8 @@ import { equalPlain } from '../../../codecs/values/equality.js';
 import type { StoreParts } from '../../../core/store-parts.js';
 import { tupleOf, type AnyBatch, type AnyChange } from '../../../log/batch.js';
 import { erasedTables } from '../../../log/erasure/erasure-batch.js';
-import { isCompacted, type Position } from '../../../log/position.js';
+import type { Position } from '../../../log/position.js';
+import { streamFloor } from '../../../log/streams/cursor.js';
 import { correctionOffset } from '../../../log/system-catalog/erasures.js';
 import { platform } from '../../../platform/platform.js';
 import { definitionsOf } from '../../../engine/tables/engine-definitions.js';
@@ -25,14 +26,18 @@ import { derivedTablesOf, rebuiltBy, withReaders } from '../../../projections/bu
 import { codeOf } from '../../../projections/definition/fold-indexes.js';
 import type { ProjectionDefinition } from '../../../projections/definition/projection.js';
 import type { ProjectionParts } from '../../../projections/projections-feature.js';
+import { readBatch } from '../../consumers/consumer-lag.js';
 
 /** The public methods of a store that `isInHistory` needs. */
 export interface History {
   readonly lineage: string;
   readonly head: number;
-  readonly retainedFrom: number;
   lastBatch(): { readonly at: number } | undefined;
-  follow(options: { from: number; erasures: 'handled'; label: string }): AsyncIterable<{ readonly at: number }>;
+}
+
+interface TimedPosition extends Position {
+  /** The time of its batch, if that is known. */
+  readonly at: number | undefined;
 }
 
 /** Two digests of the definitions that determine how a table's rows are read. */
@@ -52,26 +57,26 @@ const NONE: readonly string[] = [];
  * Whether the retained batches lead from `state` to the store's current state. Undefined if the offsets fit, but there
  * is no timestamp to confirm that the history is the same.
  *
- * @param state `at` is the time of its batch, if that is known
  * @param floor the oldest batch that the reader can get
+ * @param timeOf reads the time of a batch; undefined if retention has deleted the batch in the meantime
  */
 export async function isInHistory(
   store: History,
-  state: Position & { readonly at: number | undefined },
-  floor = store.retainedFrom,
+  { lineage, offset, at }: TimedPosition,
+  floor: number,
+  timeOf: (offset: number) => Promise<number | undefined>,
 ): Promise<boolean | undefined> {
-  const { lineage, offset, at } = state;
   if (lineage !== store.lineage || offset > store.head || offset + 1 < floor) return false;
   if (offset < floor || at === undefined) return undefined;
   if (offset === store.head) return at === store.lastBatch()?.at;
-  try {
-    for await (const batch of store.follow({ from: offset, erasures: 'handled', label: 'a check of a position' }))
-      return batch.at === at;
-  } catch (error) {
-    // Retention may have deleted the batch in the meantime.
-    if (!isCompacted(error)) throw error;
-  }
-  return undefined;
+  const found = await timeOf(offset);
+  return found === undefined ? undefined : found === at;
+}
+
+/** `isInHistory` for a subscription. It opens no stream, which would warn about rows that the subscriber never gets. */
+export function isInLog(parts: StoreParts, store: History, state: TimedPosition): Promise<boolean | undefined> {
+  const timeOf = async (offset: number) => (await readBatch(parts, offset))?.at;
+  return isInHistory(store, state, streamFloor(parts.streams.source), timeOf);
 }
 
 export function tableVersions(parts: ProjectionParts): ReadonlyMap<string, TableVersion> {

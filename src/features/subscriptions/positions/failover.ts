@@ -2,7 +2,7 @@ import { isSameLog } from '../../../log/lineage.js';
 import { streamFloor } from '../../../log/streams/cursor.js';
 import { isCopySince } from '../../effects/environment.js';
 import type { Checkpoint } from './checkpoint.js';
-import { isInHistory, type History } from './copy-validity.js';
+import { isInLog, type History } from './copy-validity.js';
 import type { SubscriptionParts } from '../subscription-parts.js';
 import type { SubscriptionSettings } from '../subscription-settings.js';
 
@@ -35,7 +35,7 @@ export async function findContinuation(
   if (!isStoredInLog && (isCopy || offset > end)) return undefined;
   const floor = streamFloor(parts.streams.source);
   const state = { lineage: store.lineage, offset: newest, at };
-  if (newest >= floor && newest <= end && (await isInHistory(store, state, floor)) === false) return undefined;
+  if (newest >= floor && newest <= end && (await isInLog(parts, store, state)) === false) return undefined;
   return { offset: Math.min(offset, end), isCopy };
 }
 
@@ -49,7 +49,7 @@ export async function keepsOffsets(
 ): Promise<boolean> {
   if (!settings.hasAfter || !isOfCluster(parts) || !isSameLog(lineage, store.lineage)) return false;
   const state = { lineage: store.lineage, offset: newest, at };
-  return (await isInHistory(store, state, streamFloor(parts.streams.source))) !== false;
+  return (await isInLog(parts, store, state)) !== false;
 }
 
 /** True for the store of a node, or of a state machine. */

@@ -8,7 +8,7 @@ import { settled, type Steps } from '../../../platform/async/steps.js';
 import { HangWatch } from '../../../platform/scheduling/hang-watch.js';
 import { environmentMismatch } from '../../effects/environment.js';
 import { emptyCheckpoint, readCheckpoint, storedCheckpoint, type Checkpoint } from './checkpoint.js';
-import { isInHistory, type History } from './copy-validity.js';
+import { isInLog, type History } from './copy-validity.js';
 import type { DeliveryParts, Start } from '../delivery/delivery.js';
 import { unnamedLogError, type StoredSource } from '../required-environment.js';
 import { firstPosition } from '../subscription-settings.js';
@@ -108,7 +108,7 @@ function* compare(parts: StartParts, saved: Checkpoint, isTracked: boolean): Ste
   const stamp = parts.parts.log.stamp();
   const floor = streamFloor(parts.parts.streams.source);
   if (lineage === store.lineage && offset + 1 < floor) return { checkpoint, stamp, loss: 'deleted' };
-  const isKnown = yield* settled(isInHistory(store, { lineage, offset, at }, floor));
+  const isKnown = yield* settled(isInLog(parts.parts, store, { lineage, offset, at }));
   if (isKnown === false) return { checkpoint, stamp, loss: 'replaced' };
   return { checkpoint, stamp, loss: isKnown === undefined && !isTracked && offset > 0 ? 'unsure' : undefined };
 }

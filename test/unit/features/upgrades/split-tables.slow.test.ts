@@ -5,6 +5,7 @@ import { fileLog } from '../../../../src/entries/log-file.js';
 import type { Store, Tables } from '../../../random/model/harness/store-types.js';
 import { openRelease, put, releaseFolder, rowsWith, text, type Release } from '../../../support/stores/releases.js';
 import { newer, older } from '../../../support/stores/split-addresses.js';
+import { subscribe } from '../../../support/stores/subscribers.js';
 
 const ada = { id: 'ada', street: 'Mill Lane' };
 type Read = (store: Store) => unknown;
@@ -49,6 +50,23 @@ describe('a table that an upgrade has split', () => {
       (store) => store.follow({ from: 1, tables: ['notes'] }).next(),
     );
     expect((await warningsOf((store) => Promise.all(reads.map((read) => read(store))))).warnings).toEqual([]);
+  });
+
+  it.each([
+    { initial: true, tables: ['customers'] },
+    { from: 1, tables: ['notes'] },
+    { from: 1, erasures: 'handled' },
+  ])('does not warn a subscription with %j that has acknowledged the earlier batches', async (options) => {
+    const { run } = releaseFolder();
+    const catchUp = async (store: Store) => {
+      const { messages } = subscribe(store, { name: 'copy', markers: true, ...options });
+      await expect.poll(() => messages.at(-1)?.marker, { interval: 1 }).toBe('caughtUp');
+    };
+    const warnings: unknown[] = [];
+    const environment = 'test';
+    await run({ ...older, environment }, put('customers', ada), catchUp);
+    await run({ ...newer, environment, onError: (warning: unknown) => warnings.push(warning) }, catchUp);
+    expect(warnings).toEqual([]);
   });
 
   it.each([
