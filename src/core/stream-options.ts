@@ -22,12 +22,13 @@ export interface StreamOptions<S extends Tables, N extends keyof S & string, M e
   /** Only changes for which this returns true. */
   readonly where?: (change: Change<Pick<S, N>>) => boolean;
   /**
-   * `'handled'`: the reader keeps no copy of rows, or compares it with the store after an erasure. `'replicate'`: it
-   * feeds a replica, and gets the whole rows of an erasure, and the erased values in `meta.erases.old`. No other stream
-   * gets erased values: see `StreamChange`.
+   * `'handled'`: the reader keeps no copy of rows, or compares it with the store after an erasure and after a
+   * migration. `'replicate'`: it feeds a replica, and gets the whole rows of an erasure, and the erased values in
+   * `meta.erases.old`. No other stream gets erased values: see `StreamChange`.
    *
    * Without this option, `onError` gets `ErasureMissed` if a reader of tables without `markers` misses erased rows, and
-   * `CopyOutdated` if a reader of tables resumes across a migration.
+   * `CopyOutdated` if a reader of tables resumes across a migration. A subscription with a `name` fails with
+   * `MigrationMissed` instead of the latter.
    *
    * If a stream without `initial` feeds a copy, give it `markers: true`, so that no filter hides the erasure. Save
    * `store.lastErasure` with the copy, and compare the copy with the tables whenever that offset changes. Erasing

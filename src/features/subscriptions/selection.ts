@@ -1,5 +1,5 @@
 import { rootIdentityOf } from '../../codecs/schema-history/resolved-definition.js';
-import { findIdentity } from '../../codecs/schema-history/schema-history.js';
+import { findIdentity, hasName } from '../../codecs/schema-history/schema-history.js';
 import { systemTableOf } from '../../codecs/schema/table-roles.js';
 import type { AnyBatch, AnyChange } from '../../log/batch.js';
 import { omittedFrom } from '../../log/format/event-coder.js';
@@ -8,6 +8,7 @@ import type { AnyStreamOptions } from '../../log/streams/streams.js';
 import { refusePromise } from '../../platform/async/promises.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import type { ProjectionParts } from '../../projections/projections-feature.js';
+import { UNKNOWN_VERSION, type Checkpoint } from './positions/checkpoint.js';
 import { tableVersions } from './positions/copy-validity.js';
 import { withOwnBytes } from '../../codecs/values/stored-bytes.js';
 import { withRequiredKeys } from '../../codecs/values/required-keys.js';
@@ -86,13 +87,24 @@ export class Selection {
     this.#parts.settings.warn('EventsSkipped', { holder: this.#label, event, offset }, message);
   }
 
-  /** Updates `Checkpoint.versions` for a reader that cannot load rows, and warns of the tables that have changed. */
-  compareVersions(before: ReadonlyMap<string, string>): ReadonlyMap<string, string> {
+  /**
+   * Updates `Checkpoint.versions` for a reader that cannot load rows, and warns of the tables that may have changed.
+   *
+   * @throws `MigrationMissed` if the reader has a name, and a release has changed rows that it may have copied
+   */
+  compareVersions({ versions: before, offset }: Checkpoint, isNamed: boolean): ReadonlyMap<string, string> {
     const all = tableVersions(this.#parts);
     const versions = new Map(this.tables.map((table) => [table, all.get(table)!.rows]));
-    for (const [table, version] of versions)
-      if ((before.get(table) ?? version) !== version)
-        this.#warnOfRelease(table, 'or a restore has changed the rows of');
+    const { kinds, erasures } = this.#options;
+    // A reader that filters by `kinds` cannot be keeping a copy.
+    if (kinds !== undefined || erasures === 'handled') return versions;
+    for (const [table, version] of versions) {
+      const saved = before.get(table) ?? this.#versionUnderFormerName(before, table) ?? version;
+      // A reader that is before the first batch will get every row.
+      if (saved === version || offset === 0) continue;
+      if (isNamed && saved !== UNKNOWN_VERSION && this.#hasStoredRows(table)) throw migrationMissed(this.#label, table);
+      this.#warnOfRelease(table, 'or a restore has changed the rows of');
+    }
     for (const table of before.keys()) if (!all.has(table)) this.#warnOfRelease(table, 'has renamed or removed');
     return versions;
   }
@@ -118,9 +130,19 @@ export class Selection {
     return releases.of().history.events.flatMap((type) => (releases.isNewer(type) ? [] : type.ids));
   }
 
+  #versionUnderFormerName(versions: ReadonlyMap<string, string>, table: string): string | undefined {
+    const { releases } = this.#parts.settings;
+    const identity = releases && rootIdentityOf(table, 'tables', releases.of());
+    return identity && [...versions].find(([name]) => hasName(identity, name))?.[1];
+  }
+
+  /** False for the table of a projection, whose rebuild delivers all new rows as changes. */
+  #hasStoredRows(table: string): boolean {
+    const { settings, engine } = this.#parts;
+    return !settings.derivedTables.has(table) && engine.tables.get(table)!.rowCountAt(Infinity) > 0;
+  }
+
   #warnOfRelease(table: string, what: string): void {
-    // A reader that filters by `kinds` cannot be keeping a copy.
-    if (this.#options.kinds !== undefined) return;
     const message = (): string =>
       `a release ${what} the table ${table}, and ${show(this.#label)} does not get that as changes. If it keeps a ` +
       `copy, that is now wrong. ${LOAD_ADVICE}`;
@@ -136,6 +158,15 @@ export class Selection {
     refusePromise('where', result);
     return Boolean(result);
   }
+}
+
+function migrationMissed(holder: string, table: string): MemoirError {
+  const message =
+    `the subscription ${show(holder)} has stopped, because a release has changed the rows of ${table} without a ` +
+    'batch: by a `migrate` step, a default, or a renamed or dropped field. If the subscriber keeps a copy of the ' +
+    "rows, pass `initial: true`, which loads them again. If it keeps no copy, pass `erasures: 'handled'`, which " +
+    'continues at its position';
+  return new MemoirError('MigrationMissed', message, { holder, table });
 }
 
 /** Wraps a change to throw if `where` mistakes it for a row, which would silently select nothing. */

@@ -205,10 +205,11 @@ export class Reports {
 
 const finalErrors = new WeakSet<object>();
 
-/** True for `EventsLost` if nothing can move the position of the subscription, so that every retry fails too. */
+/** True if every retry fails too: the options must change, or nothing can move the position after `EventsLost`. */
 export function isBeyondRetry(error: unknown): boolean {
-  const lacksStart = error instanceof MemoirError && error.code === 'OptionInvalid' && error.path === 'from';
-  return lacksStart || finalErrors.has(error as object);
+  if (!(error instanceof MemoirError)) return false;
+  const lacksStart = error.code === 'OptionInvalid' && error.path === 'from';
+  return lacksStart || error.code === 'MigrationMissed' || finalErrors.has(error);
 }
 
 /**

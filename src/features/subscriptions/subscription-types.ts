@@ -31,6 +31,10 @@ interface SubscriptionFields<Time = Date> {
    * or only warns if the subscription does not use the `initial` option. To keep a former owner from finishing a
    * message late, exit its process as soon as `store.close()` resolves.
    *
+   * If a release changes the rows of a selected table without a batch, as a `migrate` step does, the subscription fails
+   * with `MigrationMissed`, and keeps its position. To continue, pass `initial: true` if the subscriber keeps a copy of
+   * the rows, or `erasures: 'handled'` if it does not.
+   *
    * In a read-only store, the subscription fails until the writer has recorded its environment, which in an empty log
    * comes with the first batch. `retry` then continues.
    *

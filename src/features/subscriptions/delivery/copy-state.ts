@@ -50,7 +50,7 @@ export class CopyState {
     this.#newest = start.newest;
     this.#at = start.at;
     this.ignored = selection.ignoredEvents(start.ignored);
-    this.#versions = settings.initial ? new Map() : selection.compareVersions(start.versions);
+    this.#versions = settings.initial ? new Map() : selection.compareVersions(start, settings.name !== undefined);
     const { tables, hasAllTables } = selection;
     // The copy of a table that the store no longer has is emptied, unless the subscriber names its tables.
     this.#loads = new Map(

@@ -31,6 +31,7 @@ interface Settings {
  * - **If it returns a Task or a `Left`,** the call fails with `ResultRefused`. Wrap it in `effectTask` of `memoir/fp`.
  * - **After `EventsLost`,** it retries until you seek, or `after` returns another position. With neither a `name` nor
  *   a function as `after`, it fails.
+ * - **After `MigrationMissed`,** it fails, since only other options let the subscription continue.
  * - **After an erasure,** each call gets the erased form of its message, also a retry. That lacks the inserts and
  *   updates of removed rows, but keeps all deletions. A load restarts if a waiting chunk may have erased rows. If the
  *   log has deleted a waiting batch, or in a cluster, the subscription continues after its last acknowledged message.

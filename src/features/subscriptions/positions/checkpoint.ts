@@ -21,6 +21,9 @@ export type Load = readonly [definition: string, offset: number, keys?: number];
 /** Marks a table whose load is pending or incomplete. It matches no definition, which forces a reload. */
 export const UNFINISHED: Load = ['', 0];
 
+/** Replaces the version of a table when a position moves to another lineage. */
+export const UNKNOWN_VERSION = '';
+
 /** Serializes checkpoints that differ only in these arguments. */
 export type CheckpointWriter = (offset: number, newest: number, at: number | undefined) => string;
 
@@ -88,6 +91,6 @@ export function storedCheckpoint(stored: Position & { readonly checkpoint?: stri
 export function inLineage(checkpoint: Checkpoint, lineage: string): Checkpoint {
   if (checkpoint.lineage === lineage) return checkpoint;
   const loads = new Map([...checkpoint.loads.keys()].map((table) => [table, UNFINISHED]));
-  const versions = new Map([...checkpoint.versions.keys()].map((table) => [table, '']));
+  const versions = new Map([...checkpoint.versions.keys()].map((table) => [table, UNKNOWN_VERSION]));
   return { ...checkpoint, lineage, newest: checkpoint.offset, at: undefined, loads, versions };
 }

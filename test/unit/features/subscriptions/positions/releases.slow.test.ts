@@ -1,16 +1,17 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
+import { lastValueFrom } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 
-import { projection } from '../../../../../src/entries/index.js';
+import { handleMessages, projection } from '../../../../../src/entries/index.js';
 import { decodePositions, encodePositions } from '../../../../../src/log/format/consumer-positions.js';
 import type { Store } from '../../../../random/model/harness/store-types.js';
 import { collectWarnings } from '../../../../support/assertions/warnings.js';
 import { idle } from '../../../../support/async/background-work.js';
 import { emit, put, releaseFolder, rowsWith, text } from '../../../../support/stores/releases.js';
-import { subscribe } from '../../../../support/stores/subscribers.js';
+import { messagesOf, subscribe } from '../../../../support/stores/subscribers.js';
 import { openAsRollbacks } from '../../../../support/stores/omissions.js';
 
 openAsRollbacks();
@@ -86,20 +87,101 @@ it('reloads after a restore while nobody subscribed, and after its name was used
   await folder.run(v1, (store) => follow(store, { name: 'copy' }), load);
 });
 
-it.each([
-  ['migrated', migrated, 2],
-  ['defaulted', defaulted, 2],
-  ['renamed', renamed, 2],
-  ['widened', widened, 0],
-])('warns readers that cannot reload rows, at most once, about a table that is %s', async (_, release, count) => {
-  const folder = releaseFolder();
-  const { onError, warnings } = collectWarnings();
-  const broker = { name: 'broker', tables: ['a'] };
-  await folder.run(v1, put('a', { id: 'x' }), follow, gets(broker));
-  for (let i = 0; i < 2; i++) await folder.run({ ...release, onError }, follow, gets(broker));
-  expect((await warnings()).filter(({ reason, table }) => reason === 'CopyOutdated' && table === 'a')).toHaveLength(
-    count,
-  );
+describe('a named subscription without `initial`', () => {
+  const MISSED = { code: 'MigrationMissed', holder: 'follower', table: 'a' };
+  const FOLLOWER = { name: 'follower', from: 1 };
+  const moved = rowsWith({ text }, { aliases: ['a'] });
+  const stops =
+    (options: object = {}, error: object = MISSED) =>
+    async (store: Store) => {
+      const one = subscribe(store, { ...FOLLOWER, ...options });
+      expect([await one.ends(), one.messages]).toMatchObject([error, []]);
+    };
+
+  async function followedFolder(options: object = {}) {
+    const folder = releaseFolder();
+    await folder.run(v1, put('a', { id: 'x', text: 'old' }), put('b', { id: 'y' }), (store) => follow(store, options));
+    return folder;
+  }
+
+  it.each(Object.entries({ migrated, defaulted, renamed }))('stops at each start if a table is %s', async (_, next) => {
+    const folder = await followedFolder();
+    const { onError, warnings } = collectWarnings();
+    for (let i = 0; i < 2; i++) await folder.run({ ...next, onError }, put('a', { id: 'z' }), stops());
+    expect(await warnings()).toEqual([]);
+  });
+
+  it('stops if the migrated table is also renamed', async () => {
+    const folder = await followedFolder();
+    const release = { tables: { c: moved, b }, environment, migrate: { c: migrated.migrate.a } };
+    await folder.run(release, stops({}, { ...MISSED, table: 'c' }));
+  });
+
+  it('stops if it keeps its position with `after`, where one without a name gets a warning', async () => {
+    const folder = releaseFolder();
+    const { onError, warnings } = collectWarnings();
+    let position: string | undefined;
+    const after = () => position;
+    await folder.run(v1, put('a', { id: 'x' }), async (store) => {
+      const one = subscribe(store, { ...FOLLOWER, after });
+      await one.gets('progress 0', '1: insert x');
+      position = one.messages.at(-1)!.position;
+    });
+    const unnamed = gets({ from: 1, after }, '2: insert z');
+    await folder.run({ ...migrated, onError }, put('a', { id: 'z' }), stops({ after }), unnamed);
+    expect(await warnings()).toMatchObject([{ reason: 'CopyOutdated', holder: 'changes()' }]);
+  });
+
+  it('fails `handleMessages` instead of retrying, with an error that names both ways to continue', async () => {
+    const folder = await followedFolder();
+    await folder.run(migrated, async (store) => {
+      const handled = lastValueFrom(messagesOf(store, FOLLOWER).pipe(handleMessages(() => undefined)));
+      await expect(handled).rejects.toThrow(/`initial: true`.*`erasures: 'handled'`/);
+    });
+  });
+
+  it('loads the migrated rows once it has `initial`', async () => {
+    const folder = await followedFolder();
+    await folder.run(migrated, stops(), async (store) => {
+      const one = subscribe(store, { ...FOLLOWER, initial: true });
+      await one.gets('reset a,b', 'rows x', 'rows y', 'loaded a,b');
+      expect(one.copy.get('a x')).toEqual({ id: 'x', text: 'new' });
+    });
+  });
+
+  it("continues at its position once it has `erasures: 'handled'`", async () => {
+    const folder = await followedFolder();
+    const continues = gets({ ...FOLLOWER, erasures: 'handled' }, '3: insert z');
+    await folder.run(migrated, put('a', { id: 'z' }), stops(), continues);
+    await folder.run(migrated, gets(FOLLOWER));
+  });
+
+  it.each([
+    ['the release only adds an optional field', widened, {}],
+    ['it selects another table', migrated, { tables: ['b'] }],
+    ['it selects changes by kind', migrated, { kinds: ['insert'] }],
+  ])('continues without a warning if %s', async (_, release, options) => {
+    const folder = await followedFolder(options);
+    await folder.run(release, put('b', { id: 'z' }), gets({ ...FOLLOWER, ...options }, '3: insert z'));
+  });
+
+  it('continues if it has yet to acknowledge the first batch', async () => {
+    const folder = releaseFolder();
+    await folder.run(v1, gets(FOLLOWER));
+    await folder.run(v1, put('a', { id: 'x' }));
+    await folder.run(migrated, gets(FOLLOWER, '1: insert x'));
+  });
+
+  it.each([
+    ['empty', migrated, 'b'],
+    ['only renamed', { tables: { c: moved, b }, environment }, 'a'],
+  ])('continues with a warning if the table is %s', async (_, release, filled) => {
+    const folder = releaseFolder();
+    const { onError, warnings } = collectWarnings();
+    await folder.run(v1, put(filled, { id: 'x' }), follow);
+    await folder.run({ ...release, onError }, put('b', { id: 'z' }), gets(FOLLOWER, '2: insert z'));
+    expect(await warnings()).toMatchObject([{ reason: 'CopyOutdated', table: 'a' }]);
+  });
 });
 
 it("warns a subscriber of a projection rebuild only if the rebuild's batch does not delete the old rows", async () => {
