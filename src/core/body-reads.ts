@@ -42,7 +42,6 @@ export interface BodyStart {
 export interface OutsideCheck {
   /** The body that has started the caller. */
   readonly body: BodyStart | undefined;
-  noteWrite(method: string): void;
 }
 
 /** Extends the reads of a store to the pending batches, while a transaction runs. */
@@ -85,11 +84,15 @@ export class BodyReads {
     return this.seesPending() ? this.#pendingUntil(until) : [];
   }
 
-  /** Call in each method of the store that writes rows. @throws the `refusal` of the feed */
+  /**
+   * Call in each method of the store that writes rows.
+   *
+   * @throws the `refusal` of the feed; `NestedTransaction` in the body of `transactAsync`
+   */
   noteWrite(method: string): void {
     const { refusal } = this.#parts.feed;
     if (refusal !== undefined) throw refusal;
-    this.outside?.noteWrite(method);
+    if (this.outside?.body !== undefined) throw nestedWrite(method);
   }
 
   /**
@@ -247,6 +250,14 @@ function untrackedRead(method: string, place: keyof typeof UNTRACKED): MemoirErr
   return new MemoirError('UntrackedRead', `\`${method}\` was called on the store ${UNTRACKED[place]}`, {
     path: method,
   });
+}
+
+function nestedWrite(method: string): MemoirError {
+  const message =
+    `\`${method}\` was called in the body of \`transactAsync\`, and would not be rolled back with it: write through ` +
+    '`tx`, and pass `tx` to the functions that the body calls. To commit separately on purpose, or in a job of a ' +
+    'shared queue, wrap the function in `AsyncLocalStorage.bind` outside the body';
+  return new MemoirError('NestedTransaction', message, { path: method });
 }
 
 function readAfterWrite(table: string): MemoirError {

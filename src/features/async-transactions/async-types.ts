@@ -67,8 +67,9 @@ export interface AsyncTransactMethod<S extends Tables, E extends Events> {
    * table is therefore a conflict. Add an index.
    *
    * Because the body can run several times, its side effects should be safe to repeat. If the runtime has
-   * `AsyncLocalStorage`, a read of the newest state through the store, instead of `tx`, throws `UntrackedRead`. A write
-   * through the store is a separate transaction, with the warning `CallOutsideTransaction`.
+   * `AsyncLocalStorage`, a read of the newest state through the store, instead of `tx`, throws `UntrackedRead`, and a
+   * write through the store fails with `NestedTransaction`. That holds for all that the body starts, until the body has
+   * settled. To commit separately on purpose, wrap the function in `AsyncLocalStorage.bind` outside the body.
    *
    * @param body reads and writes through `tx`; if it throws, nothing is written, and the promise rejects with the error
    * @param options those of `transact`, and `retry`, `signal`, `pinnedBytesMax`; see {@link AsyncTransactOptions}

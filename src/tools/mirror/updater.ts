@@ -152,7 +152,8 @@ export class Updater {
       state.digest === layout.digest &&
       (await new TableChanges(session, this.#settings).isIntact()) &&
       // If the history cannot confirm the state, trust it only if this mirror was running, and so saw any restore.
-      ((await isInHistory(store, state, store.retainedFrom, (offset) => timeOfBatch(store, offset))) ?? this.#own !== undefined) &&
+      ((await isInHistory(store, state, store.retainedFrom, (offset) => timeOfBatch(store, offset))) ??
+        this.#own !== undefined) &&
       state.lastErasure === store.lastErasure &&
       state.releases === this.#releases() &&
       (state.versions ?? versions()) === versions() &&

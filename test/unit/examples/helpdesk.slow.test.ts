@@ -13,7 +13,7 @@ import { tables } from '../../../examples/helpdesk/tables.js';
 import { firstTickets } from '../../../examples/helpdesk/upgrades.js';
 import { openStore } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/entries/log-file.js';
-import { allowWarnings } from '../../support/assertions/warnings.js';
+import { concurrently } from '../../support/async/concurrently.js';
 import { testFolder } from '../../support/folders/temporary-folders.js';
 
 let dir: string;
@@ -36,8 +36,6 @@ const open = async () => {
 };
 
 // A body uses the store on purpose, in place of a concurrent caller.
-allowWarnings('CallOutsideTransaction');
-
 describe('the helpdesk', () => {
   it('refuses to start without APP_ENV', async () => {
     vi.stubEnv('APP_ENV', undefined);
@@ -63,7 +61,8 @@ describe('the helpdesk', () => {
     const asked: string[] = [];
     const topicOf = async (subject: string) => {
       asked.push(subject);
-      if (asked.length === 1) await desk.transact((tx) => tx.tickets.update(1, { subject: 'Fire' }));
+      if (asked.length === 1)
+        await concurrently(() => desk.transact((tx) => tx.tickets.update(1, { subject: 'Fire' })));
       return subject === 'Fire' ? 'fires' : 'others';
     };
     expect(await assign(desk, 1, topicOf)).toBe('ada');

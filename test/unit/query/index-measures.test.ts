@@ -8,12 +8,10 @@ import { ScanIterator } from '../../../src/engine/views/scan-iterator.js';
 import { ALWAYS } from '../../../src/query/checked-query.js';
 import { compileCount } from '../../../src/query/engine/index-measures.js';
 import { Run } from '../../../src/query/engine/run.js';
+import { concurrently } from '../../support/async/concurrently.js';
 import { issue, query, tracker } from '../../support/queries/tracker.js';
-import { allowWarnings } from '../../support/assertions/warnings.js';
 
 // Bodies use the store on purpose, in place of a concurrent caller.
-allowWarnings('CallOutsideTransaction');
-
 const count = { n: 'count' } as const;
 const open = query('issues', { where: { status: 'open' }, measures: count });
 
@@ -96,7 +94,7 @@ describe('measures from indexes', () => {
     await own.transactAsync(async (tx) => {
       seen.push(open(tx).n);
       await Promise.resolve();
-      if (seen.length === 1) own.transact((other) => other.issues.insert(issue(12)));
+      if (seen.length === 1) concurrently(() => own.transact((other) => other.issues.insert(issue(12))));
       tx.users.update(1, { team: 'counted' });
     });
     expect(seen).toEqual([6, 7]);

@@ -4,12 +4,10 @@ import { groupBy, sum } from 'memoir/folds';
 import { param, queryOn, type Where } from 'memoir/query';
 import { describe, expect, it } from 'vitest';
 
+import { concurrently } from '../../support/async/concurrently.js';
 import { issue, query, tables, tracker } from '../../support/queries/tracker.js';
-import { allowWarnings } from '../../support/assertions/warnings.js';
 
 // Bodies use the store on purpose, in place of a concurrent caller.
-allowWarnings('CallOutsideTransaction');
-
 const ids = (rows: readonly { id: number }[]) => rows.map(({ id }) => id);
 const failure = (fields: object) => expect.objectContaining(fields);
 
@@ -53,7 +51,10 @@ describe('a query', () => {
     let runs = 0;
     await store.transactAsync(async (tx) => {
       const [first] = newest(tx);
-      if (++runs === 1) await Promise.resolve().then(() => store.transact((other) => other.issues.insert(issue(id))));
+      if (++runs === 1)
+        await concurrently(() =>
+          Promise.resolve().then(() => store.transact((other) => other.issues.insert(issue(id)))),
+        );
       tx.users.update(0, { name: `saw ${first!.id}` });
     });
     expect([runs, store.now().users.get(0)!.name]).toEqual([expected, id === 104 ? 'saw 104' : 'saw 98']);

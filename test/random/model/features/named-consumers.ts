@@ -117,7 +117,6 @@ export const namedConsumers = feature({
   start(world, tookEffect) {
     const { model } = world;
     const consumers = new Map<string, Consumer>();
-    let hasSkippedRestore = false;
 
     function startOrStop({ name, back, holdLimit }: Start): void {
       const from = Math.max(world.oldestRetained(world.writer), model.head + 1 - back);
@@ -137,7 +136,6 @@ export const namedConsumers = feature({
       if (consumer === undefined || consumer.isRunning) return;
       await changeConsumer(world.writer, { name, action: 'seek', after: model.head });
       consumer.next = model.head + 1;
-      hasSkippedRestore ||= consumer.restoredAt !== undefined;
       consumer.restoredAt = undefined;
     }
 
@@ -189,7 +187,6 @@ export const namedConsumers = feature({
       },
       expectsError(error) {
         const { reason, holder, message } = error as MemoirError;
-        if (reason === 'CopyOutdated') return world.redefinitions > 0 || hasSkippedRestore;
         // `take` checks the cause of the failure.
         return reason === 'SubscriptionStuck' && NAMES.includes(holder!) && message.includes('fails again');
       },

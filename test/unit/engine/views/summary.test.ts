@@ -7,12 +7,10 @@ import { count, groupBy } from '../../../../src/entries/folds.js';
 import { commandOn } from '../../../../src/entries/commands.js';
 import { createFsm } from '../../../../src/entries/fsm.js';
 import { createStore, date, openReplica, openStore, table } from '../../../../src/entries/index.js';
+import { concurrently } from '../../../support/async/concurrently.js';
 import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
-import { allowWarnings } from '../../../support/assertions/warnings.js';
 
 // Bodies use the store on purpose, in place of a concurrent caller.
-allowWarnings('CallOutsideTransaction');
-
 const tasks = table(t.strict({ id: t.number }), { primaryKey: 'id', indexes: { down: { by: ({ id }) => [-id] } } });
 const days = table(t.strict({ id: t.number, on: date }), { primaryKey: 'id' });
 const tables = { tasks, days };
@@ -99,7 +97,7 @@ describe('console.log', () => {
       tx.tasks.insert({ id: 100 });
       shown([tx, tx.tasks, tx.tasks.scan(), tx.days]);
       await Promise.resolve();
-      if (++runs === 1) store.transact((other) => [other.tasks.delete(1), other.days.delete(1)]);
+      if (++runs === 1) concurrently(() => store.transact((other) => [other.tasks.delete(1), other.days.delete(1)]));
     });
     expect(runs).toBe(1);
   });

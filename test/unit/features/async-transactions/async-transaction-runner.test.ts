@@ -10,13 +10,11 @@ import {
 } from '../../../../src/entries/index.js';
 import { commandOn } from '../../../../src/entries/commands.js';
 import { createFsm } from '../../../../src/entries/fsm.js';
+import { concurrently } from '../../../support/async/concurrently.js';
 import { errors } from '../../../support/stores/durable-items.js';
 import { MemoryMedium } from '../../../support/logs/memory-byte-log.js';
-import { allowWarnings } from '../../../support/assertions/warnings.js';
 
 // Bodies use the store on purpose, in place of a concurrent caller.
-allowWarnings('CallOutsideTransaction');
-
 const items = table(t.strict({ id: t.string, n: t.Int }), { primaryKey: 'id' });
 const tables = { items };
 const open = (options: Partial<StoreOptions<typeof tables>> = {}) =>
@@ -129,7 +127,7 @@ describe('transactAsync with expect', () => {
       store.transactAsync(
         (tx) => {
           const n = tx.nextId('n');
-          if (disturb) put(store, 'other');
+          if (disturb) concurrently(() => put(store, 'other'));
           return tx.items.put({ id: 'a', n }).n;
         },
         { expect: expected! },
@@ -216,19 +214,13 @@ describe('a running asynchronous transaction', () => {
     expect([seen, store.now().items.size]).toEqual([[2, 1], 2]);
   });
 
-  it('cannot begin inside another, but can call transact itself', async () => {
+  it('cannot begin inside a synchronous one', async () => {
     const store = open();
     let inner: Promise<unknown> | undefined;
     store.transact(() => {
       inner = store.transactAsync(() => 1);
     });
     await expect(inner).rejects.toMatchObject({ code: 'NestedTransaction' });
-    await store.transactAsync(async (tx) => {
-      put(store, 'a');
-      await store.transactAsync((other) => other.items.put({ id: 'b', n: 0 }));
-      tx.items.put({ id: 'c', n: 0 });
-    });
-    expect(store.now().items.size).toBe(3);
   });
 
   it('is not available in a state machine, whose commands must be deterministic', () => {
@@ -259,7 +251,7 @@ describe('the history that a transaction keeps', () => {
     put(store, 'a', 5);
     let runs = 0;
     const { result } = await store.transactAsync(async (tx) => {
-      if (++runs === 1) fill(store, 3000);
+      if (++runs === 1) concurrently(() => fill(store, 3000));
       await turn();
       tx.items.put({ id: 'b', n: 1 });
       return tx.items.get('a')?.n;

@@ -11,11 +11,9 @@ import {
   type FactOf,
   type StoreOptions,
 } from '../../../../src/entries/index.js';
-import { allowWarnings } from '../../../support/assertions/warnings.js';
+import { concurrently } from '../../../support/async/concurrently.js';
 
 // Bodies use the store on purpose, in place of a concurrent caller.
-allowWarnings('CallOutsideTransaction');
-
 const User = t.strict({ id: t.string, email: t.string, age: t.Int, tags: t.array(t.string) });
 const users = table(User, {
   primaryKey: 'id',
@@ -96,7 +94,7 @@ describe('the body of transactAsync', () => {
     const seen: unknown[] = [];
     await store.transactAsync(async (tx) => {
       seen.push(allReads(tx));
-      if (seen.length === 1) store.transact((other) => other.users.deleteRange());
+      if (seen.length === 1) concurrently(() => store.transact((other) => other.users.deleteRange()));
       await Promise.resolve();
       seen.push(allReads(tx));
     });

@@ -2,11 +2,9 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { createStore, table, type AsyncTransactOptions, type StoreOptions } from '../../../../src/entries/index.js';
-import { allowWarnings } from '../../../support/assertions/warnings.js';
+import { concurrently } from '../../../support/async/concurrently.js';
 
 // Bodies use the store on purpose, in place of a concurrent caller.
-allowWarnings('CallOutsideTransaction');
-
 const items = table(t.strict({ id: t.string, n: t.Int, code: t.string }), {
   primaryKey: 'id',
   indexes: { byN: ['n'], byRoot: { by: ({ n }) => [Math.sqrt(n)] }, byCode: { on: ['code'], unique: true } },
@@ -29,7 +27,7 @@ async function runsOf(read: (tx: Tx) => unknown, write: (store: Store) => unknow
   await store.transactAsync(async (tx) => {
     read(tx);
     await Promise.resolve();
-    if (++runs === 1) write(store);
+    if (++runs === 1) concurrently(() => write(store));
     await Promise.resolve();
     tx.items.put(item('own', runs, 'own'));
   });
@@ -101,7 +99,7 @@ describe('transactAsync runs its body again if meanwhile', () => {
     const { result } = await store.transactAsync(async (tx) => {
       runs++;
       await Promise.resolve();
-      if (runs === 1) store.transact((other) => other.emit('Added', { n: 1 }, { stream: 's' }));
+      if (runs === 1) concurrently(() => store.transact((other) => other.emit('Added', { n: 1 }, { stream: 's' })));
       return tx.emit('Added', { n: 2 }, { stream: 's' }).position;
     });
     expect([runs, result]).toEqual([2, 2]);
@@ -114,7 +112,9 @@ describe('a transaction that conflicts each time', () => {
     const done = store.transactAsync(async (tx) => {
       runs.push(tx.items.getOrThrow('a').n);
       await Promise.resolve();
-      store.transact((other) => other.items.update('a', ({ id, n, code }) => ({ id, n: n + 1, code })));
+      concurrently(() =>
+        store.transact((other) => other.items.update('a', ({ id, n, code }) => ({ id, n: n + 1, code }))),
+      );
       tx.items.delete('b');
     }, options);
     return { done, runs };

@@ -2,11 +2,9 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { createStore, MemoirError, table, type AsyncTransaction } from '../../../../src/entries/index.js';
-import { allowWarnings } from '../../../support/assertions/warnings.js';
+import { concurrently } from '../../../support/async/concurrently.js';
 
 // Bodies use the store on purpose, in place of a concurrent caller.
-allowWarnings('CallOutsideTransaction');
-
 const maybe = t.union([t.string, t.null]);
 const customers = table(t.strict({ id: t.string }), { primaryKey: 'id' });
 const Ticket = t.strict({ id: t.string, customer: t.string, agent: maybe, follows: maybe });
@@ -85,10 +83,12 @@ describe('references in transactAsync', () => {
         add('bob');
       }
       if (runs++ === 0) {
-        store.transact((other) => {
-          other.tickets.delete('t3');
-          other.customers.delete('cid');
-        });
+        concurrently(() =>
+          store.transact((other) => {
+            other.tickets.delete('t3');
+            other.customers.delete('cid');
+          }),
+        );
       }
       await Promise.resolve();
     });
@@ -103,7 +103,9 @@ describe('references in transactAsync', () => {
       tx.customers.delete('cid');
       const left = tx.tickets.size;
       if (runs++ === 0)
-        store.transact((other) => other.tickets.insert({ id: 't9', customer: 'cid', agent: null, follows: null }));
+        concurrently(() =>
+          store.transact((other) => other.tickets.insert({ id: 't9', customer: 'cid', agent: null, follows: null })),
+        );
       await Promise.resolve();
       expect(left).toBe(2);
     });

@@ -21,6 +21,9 @@ const WRITES: Record<string, (created: Created) => unknown> = {
   transactAsync: ({ store }) => store.transactAsync(() => Promise.resolve()),
   undo: ({ store }) => store.undo(1),
   fireTimers: ({ store }) => store.fireTimers(),
+  erase: ({ store }) => store.erase({ table: 'rooms', key: 'blue' }),
+  restore: ({ store }) => store.restore(new Uint8Array()),
+  merge: ({ store }) => store.merge({} as never),
 };
 
 const { signal } = new AbortController();
@@ -53,14 +56,37 @@ const READS: Record<string, (created: Created) => unknown> = {
 
 // A browser has no async context.
 describe.runIf('process' in globalThis)('a call through the store in the body of transactAsync', () => {
-  it.each(Object.entries(WRITES))('warns of %s, also after an await', async (path, call) => {
+  it.each(Object.entries(WRITES))('refuses %s, also after an await', async (path, call) => {
     const created = create();
     created.put('blue');
-    await created.store.transactAsync(async () => {
+    const outcome = created.store.transactAsync(async (tx) => {
+      tx.rooms.put({ id: 'green' });
       await pause();
       await call(created);
     });
-    expect(created.warnings).toMatchObject([{ reason: 'CallOutsideTransaction', path }]);
+    await expect(outcome).rejects.toMatchObject({ code: 'NestedTransaction', path });
+    expect([created.store.head, created.warnings]).toEqual([1, []]);
+  });
+
+  it('keeps a write that was bound outside the body, also if the transaction fails', async () => {
+    const { AsyncLocalStorage } = process.getBuiltinModule('node:async_hooks');
+    const { store, put, warnings } = create();
+    const putSeparately = AsyncLocalStorage.bind(put);
+    const outcome = store.transactAsync(async (tx) => {
+      tx.rooms.put({ id: 'green' });
+      await pause();
+      putSeparately('red');
+      put('blue');
+    });
+    await expect(outcome).rejects.toThrow('AsyncLocalStorage.bind');
+    expect([[...store.now().rooms.scan()], warnings]).toEqual([[{ id: 'red' }], []]);
+  });
+
+  it('lets a subscriber write when the body commits a number of a sequence', async () => {
+    const { store, put, warnings } = create();
+    store.changes().subscribe(({ offset }) => offset === 1 && put('red'));
+    await store.transactAsync((tx) => tx.nextId('room'));
+    expect([store.now().rooms.size, warnings]).toEqual([1, []]);
   });
 
   it.each(Object.entries(READS))('refuses %s, also after an await', async (name, read) => {
@@ -76,17 +102,16 @@ describe.runIf('process' in globalThis)('a call through the store in the body of
     expect([created.store.head, created.warnings]).toEqual([1, []]);
   });
 
-  it('allows a fixed point that is still the head, an earlier view, and the body of `transact`', async () => {
+  it('allows a fixed point that is still the head, and an earlier view', async () => {
     const { store, put } = create();
     const { offset, at } = store.batch(put('blue').offset);
     const before = store.now();
     await expect.poll(() => Date.now()).toBeGreaterThan(at);
     const { result } = await store.transactAsync(async () => {
       await pause();
-      const sizes = [before, store.asOf(offset), store.asOf(new Date(at))].map((db) => db.rooms.size);
-      return [...sizes, store.transact(() => store.now().rooms.size).result];
+      return [before, store.asOf(offset), store.asOf(new Date(at))].map((db) => db.rooms.size);
     });
-    expect(result).toEqual([1, 1, 1, 1]);
+    expect(result).toEqual([1, 1, 1]);
   });
 
   it('refuses to subscribe to a live query from before the body', async () => {

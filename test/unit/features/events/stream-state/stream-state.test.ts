@@ -13,6 +13,7 @@ import {
 } from '../../../../../src/entries/index.js';
 import type { AsyncEventStream, EventStream, Snapshot, Transaction } from '../../../../../src/entries/index.js';
 import { sharedLog } from '../../../../../src/entries/log-shared.js';
+import { concurrently } from '../../../../support/async/concurrently.js';
 import { BlockMedium } from '../../../../support/logs/memory-block-store.js';
 import { MemoryMedium } from '../../../../support/logs/memory-byte-log.js';
 import { account, events, tables } from '../../../../support/state-machines/paying-machine.js';
@@ -22,7 +23,7 @@ import { openAsRollbacks } from '../../../../support/stores/omissions.js';
 import { eraseAsAdvised } from '../../../../support/stores/erase-as-advised.js';
 
 openAsRollbacks();
-allowWarnings('CallOutsideTransaction', 'QuotaNearlyReached', 'QuotaReached');
+allowWarnings('QuotaNearlyReached', 'QuotaReached');
 
 const base = { tables, events, stateHash: true };
 const on = { ...base, streamsAsState: true };
@@ -200,7 +201,7 @@ describe('transactAsync', () => {
     await store.transactAsync(async (tx) => {
       seen.push(decideOn(tx, 'a', account, 16).state);
       await Promise.resolve();
-      if (seen.length === 1) store.transact((other) => other.stream('a').delete());
+      if (seen.length === 1) concurrently(() => store.transact((other) => other.stream('a').delete()));
     });
     expect(seen).toEqual([31, 16]);
   });

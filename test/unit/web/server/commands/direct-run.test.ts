@@ -59,14 +59,15 @@ describe('run', () => {
     expect((await post({ id: 'u', name: 'memoir.undo' })).body.value).toEqual({ command: 'put' });
   });
 
-  it('works first in the body of transactAsync', async () => {
+  it('is refused in the body of transactAsync, and stores no outcome for its id', async () => {
     const store = createStore({ tables: servedTables, onError() {} });
-    const { result } = await store.transactAsync(async () => {
-      const handler = serve(store, { authenticate, commands, record: true, access: { accounts: { read: true } } });
-      await expect(handler.run('full', null, { user })).rejects.toBeInstanceOf(Rejection);
-      return handler.run('put', 'a', { user });
+    const { result: handler } = await store.transactAsync(async () => {
+      const served = serve(store, { authenticate, commands, record: true, access: { accounts: { read: true } } });
+      await expect(served.run('put', 'a', { user, id: 'p' })).rejects.toMatchObject({ code: 'NestedTransaction' });
+      return { run: served.run };
     });
-    expect(result).toEqual({ id: 'a', owner: 'ada', balance: 1 });
+    expect(store.head).toBe(0);
+    expect(await handler.run('put', 'a', { user, id: 'p' })).toEqual({ id: 'a', owner: 'ada', balance: 1 });
   });
 
   it('takes its input at once and in the current version, and returns any plain data', async () => {
