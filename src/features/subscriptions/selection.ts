@@ -102,7 +102,9 @@ export class Selection {
       const saved = before.get(table) ?? this.#versionUnderFormerName(before, table) ?? version;
       // A reader that is before the first batch will get every row.
       if (saved === version || offset === 0) continue;
-      if (isNamed && saved !== UNKNOWN_VERSION && this.#hasStoredRows(table)) throw migrationMissed(this.#label, table);
+      const isMigrated = saved !== UNKNOWN_VERSION && !all.get(table)!.isRebuilt;
+      const hasRows = this.#parts.engine.tables.get(table)!.rowCountAt(Infinity) > 0;
+      if (isNamed && isMigrated && hasRows) throw migrationMissed(this.#label, table);
       this.#warnOfRelease(table, 'or a restore has changed the rows of');
     }
     for (const table of before.keys()) if (!all.has(table)) this.#warnOfRelease(table, 'has renamed or removed');
@@ -134,12 +136,6 @@ export class Selection {
     const { releases } = this.#parts.settings;
     const identity = releases && rootIdentityOf(table, 'tables', releases.of());
     return identity && [...versions].find(([name]) => hasName(identity, name))?.[1];
-  }
-
-  /** False for the table of a projection, whose rebuild delivers all new rows as changes. */
-  #hasStoredRows(table: string): boolean {
-    const { settings, engine } = this.#parts;
-    return !settings.derivedTables.has(table) && engine.tables.get(table)!.rowCountAt(Infinity) > 0;
   }
 
   #warnOfRelease(table: string, what: string): void {

@@ -40,12 +40,14 @@ interface TimedPosition extends Position {
   readonly at: number | undefined;
 }
 
-/** Two digests of the definitions that determine how a table's rows are read. */
+/** Digests of the definitions that determine how a table's rows are read. */
 export interface TableVersion {
   /** Changes when stored rows read differently: with a migration step, a default, a rename or a drop. */
   readonly rows: string;
   /** Also changes with the rest of the definition, since an older release leaves out the fields that it lacks. */
   readonly definition: string;
+  /** True for a projection's table without migration steps. Its new rows arrive as the changes of a rebuild. */
+  readonly isRebuilt: boolean;
 }
 
 /** An id for each open store. */
@@ -96,7 +98,7 @@ export function tableVersions(parts: ProjectionParts): ReadonlyMap<string, Table
       const opening = parts.settings.isFollower === true || hasNewerDefault(table, schema) ? openingOf(parts) : '';
       const all = [rows, definitionDigest(table), table.primaryKey, defaults, folds, steps, opening];
       const definition = digestOf(JSON.stringify(all));
-      return [table.name, { rows, definition }];
+      return [table.name, { rows, definition, isRebuilt: projection !== undefined && steps.length === 0 }];
     }),
   );
 }

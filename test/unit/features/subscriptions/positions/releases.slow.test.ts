@@ -117,6 +117,25 @@ describe('a named subscription without `initial`', () => {
     await folder.run(release, stops({}, { ...MISSED, table: 'c' }));
   });
 
+  it("stops if a step migrates a projection's table, but not if a rebuild changes its fields", async () => {
+    const release = (version: number, fields: z.ZodRawShape) => {
+      const tables = { ids: rowsWith(fields) };
+      const ids = projection({
+        name: 'ids',
+        version,
+        sources: { a },
+        tables,
+        on: { changes: { a: (tx, { key }) => void tx.ids.put({ id: key }) } },
+      });
+      return { ...v1, onError() {}, projections: [ids] };
+    };
+    const folder = releaseFolder(true);
+    await folder.run(release(1, {}), put('a', { id: 'x' }), follow);
+    await folder.run(release(2, { text }), follow);
+    const migrate = { ids: migrated.migrate.a };
+    await folder.run({ ...release(2, { text }), migrate }, stops({}, { ...MISSED, table: 'ids' }));
+  });
+
   it('stops if it keeps its position with `after`, where one without a name gets a warning', async () => {
     const folder = releaseFolder();
     const { onError, warnings } = collectWarnings();
