@@ -35,9 +35,12 @@ export interface CoreOptions<S extends Tables> extends Partial<Limits> {
    */
   readonly keep?: Keep;
   /**
-   * For how many of the newest batches the store remembers transaction ids, to detect repeated transactions. Each id
-   * that a caller passed takes about 150 bytes. An id that the store generated can be forgotten earlier, once its batch
-   * is dropped. Default: 100,000.
+   * How many transaction ids the store remembers at least, to detect repeated transactions. It forgets an id only when
+   * callers have given this many newer ids, and the id is more than five minutes older than the newest batch. Each id
+   * takes its length plus about 20 bytes. With 0, the store remembers none. Default: 100,000.
+   *
+   * An id that the store generated does not count, and can be forgotten once its batch is dropped. In a state machine,
+   * the option is a number of batches, and the age does not matter.
    */
   readonly idWindow?: number;
   /**

@@ -44,6 +44,8 @@ export interface MetadataContent {
 /** The metadata to begin with, for example that of a snapshot. */
 export interface MetadataStart extends MetadataContent {
   readonly head: number;
+  /** The time of the batch at `head`. Without it and `newest`, no id is forgotten for its age before the next batch. */
+  readonly at?: number;
   /** The hash of the rows, if state hashes are kept. */
   readonly rows?: StateHash | undefined;
 }
@@ -113,7 +115,7 @@ export class StoredMetadata extends StoreMetadata {
   }
 
   /** Replaces all metadata. `ids` may have more transaction ids than the deduplication window keeps. */
-  reset({ head, sequences, streams, ids, newest, rows, unknown }: MetadataStart): void {
+  reset({ head, at = -Infinity, sequences, streams, ids, newest, rows, unknown }: MetadataStart): void {
     this.partial.clear();
     this.#digests.clear();
     this.jumps.startAfter(head);
@@ -122,7 +124,7 @@ export class StoredMetadata extends StoreMetadata {
     this.storedProjections = currentProjections(sequences);
     this.#useSettings([...sequences].filter(([name]) => isSetting(name)));
     this.ids = new RecentTransactionIds(this.#durable === undefined ? ids : []);
-    this.ids.forgetUpTo(head - this.idWindow);
+    this.ids.forgetOutside(this.idWindow, newest ?? { offset: head, at });
     this.#generated = new RecentTransactionIds();
     this.newest = newest;
     this.head = head;
@@ -187,15 +189,14 @@ export class StoredMetadata extends StoreMetadata {
   }
 
   override find(id: string): RememberedId | undefined {
-    const found = this.ids.get(id) ?? this.#generated.get(id) ?? this.#durable?.find(id) ?? this.#findErased(id);
-    return found !== undefined && found.offset > this.head - this.idWindow ? found : undefined;
+    return this.ids.get(id) ?? this.#generated.get(id) ?? this.#durable?.find(id) ?? this.#findErased(id);
   }
 
-  /** Only ids from before an erasure can be hashes, so hashing ends when that has left the window. */
+  /** Only ids from before an erasure can be hashes, so hashing ends when those are forgotten. */
   #findErased(id: string): RememberedId | undefined {
     if (this.#durable !== undefined) return undefined;
     const offset = erasureOffset(this.lastValues);
-    return offset !== undefined && offset > this.head - this.idWindow ? this.ids.get(erasedId(id)) : undefined;
+    return offset !== undefined && offset >= this.ids.oldestOffset ? this.ids.get(erasedId(id)) : undefined;
   }
 
   /**
@@ -206,8 +207,7 @@ export class StoredMetadata extends StoreMetadata {
    */
   recover(batch: AnyBatch, head: number, hashed?: AnyBatch): void {
     this.#rememberGeneratedId(batch, head);
-    // Skip ids that will have left the deduplication window by `head`, unless state hashes need every state.
-    this.apply(batch, this.hash === undefined ? head : batch.offset, hashed);
+    this.apply(batch, hashed);
   }
 
   /** Keeps the generated id and input digest of a batch that is evicted from memory, to recognize retries. */
@@ -216,8 +216,10 @@ export class StoredMetadata extends StoreMetadata {
     const digest = inputDigestOf(batch.meta);
     if (digest === undefined) return;
     this.#digests.set(batch.offset, digest);
-    if (this.#digests.size > 2 * this.idWindow)
-      this.#digests = new Map([...this.#digests].filter(([offset]) => offset > this.head - this.idWindow));
+    if (this.#digests.size <= 2 * (this.ids.size + this.#generated.size)) return;
+    const ids = [...this.ids.capture(), ...this.#generated.capture()];
+    const remembered = new Set(ids.map(({ offset }) => offset));
+    this.#digests = new Map([...this.#digests].filter(([offset]) => remembered.has(offset)));
   }
 
   override metaOf(offset: number): Meta {
@@ -229,28 +231,23 @@ export class StoredMetadata extends StoreMetadata {
       this.#generated.add({ id, offset, at });
   }
 
-  /**
-   * Applies the next batch.
-   *
-   * @param head the newest batch that will follow, if known: ids that it outdates are skipped
-   * @param hashed as in `recover`
-   */
-  override apply(batch: AnyBatch, head = batch.offset, hashed = batch): void {
+  /** Applies the next batch. @param hashed as in `recover` */
+  override apply(batch: AnyBatch, hashed = batch): void {
     const { id, offset, at, hasGeneratedId, sequences, events } = batch;
     if (sequences !== undefined) this.#applySequences(sequences, offset);
     if (events !== NO_EVENTS) this.#applyEvents(events, offset);
     if (sequences !== undefined)
       for (const name of forgottenStreams(batch, this.streamPrefixes)) this.#forget(name, offset);
-    if (id !== undefined && hasGeneratedId !== true && offset > head - this.idWindow) {
+    if (id !== undefined && hasGeneratedId !== true) {
       const added = { id, offset, at };
       this.ids.add(added);
       this.hash?.replace('id', undefined, hashedId(added));
     }
     this.newest = batch;
     this.head = offset;
-    const floor = offset - this.idWindow;
-    this.#generated.forgetUpTo(floor);
-    this.ids.forgetUpTo(this.#durable === undefined ? floor : Math.max(floor, this.#durable.head), this.#forgotten);
+    this.#generated.forgetUpTo(offset - this.idWindow);
+    if (this.#durable !== undefined) this.ids.forgetUpTo(this.#durable.head);
+    this.ids.forgetOutside(this.idWindow, batch, this.#forgotten);
     this.hash?.apply(hashed);
     if (offset % TRIM_EVERY === 0) this.#trimPartial();
   }

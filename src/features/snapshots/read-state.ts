@@ -10,7 +10,8 @@ import type { MetadataStart } from '../encoding/stored-metadata.js';
 import { RecoveredState, type RecoveryParts } from './recovered-state.js';
 import type { LoadedState } from './snapshot-loader.js';
 
-export interface ReplacementState extends Pick<LoadedState, 'engine' | 'at'>, MetadataStart {
+export interface ReplacementState extends Pick<LoadedState, 'engine'>, MetadataStart {
+  readonly at: number;
   /** The state's schema history, if that is replaced, too. */
   readonly releases?: Releases | undefined;
 }

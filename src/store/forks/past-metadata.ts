@@ -1,5 +1,5 @@
 import type { MetadataContent } from '../../features/encoding/stored-metadata.js';
-import { offsetsIn, type BatchToUndo, type OffsetRange } from '../../log/history/archive.js';
+import type { BatchToUndo, OffsetRange } from '../../log/history/archive.js';
 import type { RememberedId } from '../../log/batch.js';
 import { revertStreams } from '../../log/events/forgotten-streams.js';
 import type { UnknownTables } from '../../log/format/unknown-tables.js';
@@ -7,9 +7,16 @@ import { isCounter } from '../../log/system-catalog/timers.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import type { Steps } from '../../platform/async/steps.js';
+import { isOutsideWindow } from '../../txn/metadata/id-window.js';
 import { EntryCursor } from '../archive/entry-cursor.js';
 import { LogArchive } from '../archive/log-archive.js';
 import type { FullParts } from '../full-parts.js';
+
+interface PastIds {
+  readonly ids: readonly RememberedId[];
+  /** False if some may be missing, because their batches are no longer retained. */
+  readonly isComplete: boolean;
+}
 
 /** The metadata of a store at an offset: that of its head, with the later batches reverted. */
 export function* metadataAt(parts: FullParts, offset: number, pacer: Pacer): Steps<MetadataContent> {
@@ -39,8 +46,7 @@ export function* metadataAt(parts: FullParts, offset: number, pacer: Pacer): Ste
   }
   if (retained.retainedFrom === 1) for (const name of uncertain) sequences.delete(name);
   const unknown = yield* unknownAt(parts, present.unknown, { from: offset + 1, to: head }, pacer);
-  const forgotten = yield* forgottenIds(parts, offset, head, pacer);
-  const ids = [...forgotten, ...present.ids].filter((id) => id.offset <= offset);
+  const { ids } = yield* idsAt(parts, offset, pacer);
   const newest = offset < retained.retainedFrom ? undefined : yield* batches.at(offset);
   return { sequences, streams, ids, newest, unknown };
 }
@@ -73,17 +79,21 @@ export function* batchToUndo({ retained, metadata }: FullParts, offset: number, 
   return { batch, isPartial: metadata.partial.has(offset) };
 }
 
-/** The transaction ids that have left `idWindow` between `since` and the head, if their batches are retained. */
-function* forgottenIds(parts: FullParts, since: number, head: number, pacer: Pacer): Steps<RememberedId[]> {
-  const { retained, settings } = parts;
-  const from = Math.max(retained.retainedFrom, since - settings.idWindow + 1);
+/** The transaction ids that were remembered at an offset. Those that are forgotten by now come from their batches. */
+export function* idsAt({ metadata, retained, settings }: FullParts, offset: number, pacer: Pacer): Steps<PastIds> {
+  const present = [...metadata.capture().ids];
+  const newestFirst = present.filter((id) => id.offset <= offset).reverse();
+  const result = (isComplete: boolean): PastIds => ({ ids: newestFirst.reverse(), isComplete });
+  if (present.length < settings.idWindow || settings.idWindow === 0) return result(true);
+  if (offset < retained.retainedFrom) return result(offset === 0);
   const batches = retained.reader(pacer);
-  const ids: RememberedId[] = [];
-  for (const offset of offsetsIn({ from, to: Math.min(since, head - settings.idWindow) })) {
-    const { id, at, hasGeneratedId } = yield* batches.at(offset);
-    if (id !== undefined && hasGeneratedId !== true) ids.push({ id, offset, at });
+  const end = yield* batches.at(offset);
+  for (let earlier = Math.min(offset, present[0]!.offset - 1); earlier >= retained.retainedFrom; earlier--) {
+    const { id, at, hasGeneratedId } = yield* batches.at(earlier);
+    if (isOutsideWindow({ offset: earlier, at }, newestFirst.length, settings.idWindow, end)) return result(true);
+    if (id !== undefined && hasGeneratedId !== true) newestFirst.push({ id, offset: earlier, at });
   }
-  return ids;
+  return result(retained.retainedFrom === 1);
 }
 
 function partialError(offset: number): MemoirError {

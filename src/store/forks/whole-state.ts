@@ -19,7 +19,7 @@ import { refusalOf } from '../../projections/past/refusals.js';
 import { EntryCursor } from '../archive/entry-cursor.js';
 import { LogArchive } from '../archive/log-archive.js';
 import type { FullParts } from '../full-parts.js';
-import { metadataAt } from './past-metadata.js';
+import { idsAt, metadataAt } from './past-metadata.js';
 
 /** The rows and the metadata of a store at one offset. */
 export interface WholeState extends MetadataContent {
@@ -77,11 +77,10 @@ function reachOf({ engine }: FullParts): number {
 
 /** True if an offset is within `reachOf` the head, and reverting the later batches gives the same state as recovery. */
 function* canTakeBack(parts: FullParts, offset: number, pacer: Pacer): Steps<boolean> {
-  const { archive, head, retainedFrom } = parts.retained;
+  const { archive, head } = parts.retained;
   if (!(archive instanceof LogArchive) || head > archive.log.head) return false;
   const isNear = offset >= Math.max(archive.log.floor, head - reachOf(parts));
-  const hasIds = retainedFrom <= Math.max(1, offset - parts.settings.idWindow);
-  if (!isNear || !hasIds) return false;
+  if (!isNear || !(yield* idsAt(parts, offset, pacer)).isComplete) return false;
   // Require the current schema: under another, the tables, fields and `before` rows of a batch may differ.
   const entries = new EntryCursor(archive, pacer);
   for (let at = offset; at <= head; at++)

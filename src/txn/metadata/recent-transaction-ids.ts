@@ -1,5 +1,6 @@
 import type { RememberedId } from '../../log/batch.js';
 import { hashKey } from '../../engine/indexes/key-hash.js';
+import { isOutsideWindow, type IdWindowEnd } from './id-window.js';
 import { PackedIds } from './packed-ids.js';
 
 /** The newest ids are packed when there are this many. */
@@ -27,6 +28,8 @@ export class RecentTransactionIds {
   #first = 0;
   /** The position of the oldest id that is remembered. */
   #start = 0;
+  /** Caches the id at `#start`, which every batch examines. */
+  #oldest: RememberedId | undefined;
   /** Packs are never changed, because captures read them. */
   #packs: readonly PackedIds[] = [];
   /** The ids that are not packed yet. Append-only, because captures read this array too. */
@@ -44,6 +47,15 @@ export class RecentTransactionIds {
   get bytes(): number {
     const packed = this.#packs.reduce((sum, { bytes }) => sum + bytes, 0);
     return packed + UNPACKED_BYTES * this.#newest.length + this.#table.byteLength;
+  }
+
+  get size(): number {
+    return this.#end - this.#start;
+  }
+
+  /** The offset of the oldest id; Infinity without ids. */
+  get oldestOffset(): number {
+    return this.size === 0 ? Infinity : this.#offsetAt(this.#start);
   }
 
   get(id: string): RememberedId | undefined {
@@ -68,11 +80,25 @@ export class RecentTransactionIds {
     this.#newest = [];
   }
 
-  /** Forgets the ids of batches up to an offset, and passes them to `forgotten`. */
-  forgetUpTo(offset: number, forgotten?: (id: RememberedId) => void): void {
-    const end = this.#end;
-    for (; this.#start < end && this.#offsetAt(this.#start) <= offset; this.#start++)
-      forgotten?.(this.#at(this.#start));
+  /** Forgets the ids of batches up to an offset. */
+  forgetUpTo(offset: number): void {
+    while (this.oldestOffset <= offset) this.#start++;
+    this.#oldest = undefined;
+    this.#dropUnusedPacks();
+  }
+
+  /** Forgets the ids that have left the window, and passes them to `forgotten`. */
+  forgetOutside(idWindow: number, end: IdWindowEnd, forgotten?: (id: RememberedId) => void): void {
+    for (; this.size > 0; this.#start++) {
+      const oldest = (this.#oldest ??= this.#at(this.#start));
+      if (!isOutsideWindow(oldest, this.size - 1, idWindow, end)) break;
+      forgotten?.(oldest);
+      this.#oldest = undefined;
+    }
+    this.#dropUnusedPacks();
+  }
+
+  #dropUnusedPacks(): void {
     const unused = Math.min(this.#packs.length, Math.floor((this.#start - this.#first) / PACK_SIZE));
     if (unused === 0) return;
     this.#packs = this.#packs.slice(unused);

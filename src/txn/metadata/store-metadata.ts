@@ -13,7 +13,7 @@ export class StoreMetadata {
   protected lastValues = new Map<string, number>();
   protected head = 0;
 
-  /** @param idWindow the number of newest batches whose ids are remembered */
+  /** @param idWindow decides when an id is forgotten: see id-window.ts */
   constructor(idWindow: number) {
     this.idWindow = idWindow;
   }
@@ -40,6 +40,6 @@ export class StoreMetadata {
     if (id !== undefined && hasGeneratedId !== true) this.ids.add({ id, offset, at });
     this.newest = batch;
     this.head = offset;
-    this.ids.forgetUpTo(offset - this.idWindow);
+    this.ids.forgetOutside(this.idWindow, batch);
   }
 }

@@ -203,8 +203,8 @@ export class Session {
     const head = this.#head;
     const common = { after: head, hasFailed: this.failure !== undefined, id: call.id };
     if (common.hasFailed) return { ...common, outcome: 'empty' };
-    const known =
-      call.id !== undefined && states.slice(Math.max(0, head - ID_WINDOW + 1)).some(({ id }) => id === call.id);
+    // The clock advances by less than five minutes, so no id is forgotten.
+    const known = call.id !== undefined && states.some(({ id }) => id === call.id);
     if (known) return { ...common, outcome: 'repeated' };
     if (call.expect === 'wrong') return { ...common, outcome: 'Conflict' };
     if (call.throws) return { ...common, outcome: 'thrown' };

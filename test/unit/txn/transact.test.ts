@@ -104,16 +104,6 @@ describe('transact with an id', () => {
     expect(putWithId(store, 'x', 2).repeated).toBeUndefined();
   });
 
-  it('remembers the ids of the last idWindow batches', () => {
-    const { store, put } = open({ idWindow: 3 });
-    putWithId(store, 'x', 1);
-    for (let n = 0; n < 2; n++) put('b', n);
-    expect(putWithId(store, 'x', 2)).toMatchObject({ offset: 1, repeated: true });
-    put('b', 7);
-    expect(putWithId(store, 'x', 2)).toMatchObject({ offset: 5, result: { n: 2 } });
-    expect(putWithId(store, 'x', 3)).toMatchObject({ offset: 5, repeated: true });
-  });
-
   it('returns the first batch without its changes once the log has dropped it', () => {
     const { store, put } = open({ keep: { batches: 0 } });
     const { at } = putWithId(store, 'x', 1) as { at: number };

@@ -72,10 +72,14 @@ describe('encoded batches', () => {
   });
 
   it('can be found by id after compaction, within the idWindow', async () => {
-    const open = () => createStore({ tables, keep: { batches: 100 }, idWindow: 6000, clock: () => 1, lineage: 'one' });
+    let now = 0;
+    const options = { tables, idWindow: 3000, clock: () => now };
+    const open = () => createStore({ ...options, keep: { batches: 100 }, lineage: 'one' });
     const append = (store: Store<typeof tables>, from: number, to: number): void => {
-      for (let i = from; i <= to; i++)
+      for (let i = from; i <= to; i++) {
+        now = i * 1000;
         store.transact((tx) => tx.items.put({ id: `i${i % 50}`, n: i }), i % 2 === 0 ? { id: `request ${i}` } : {});
+      }
     };
     const store = open();
     append(store, 1, 9000);
@@ -93,7 +97,7 @@ describe('encoded batches', () => {
     const copy = open();
     append(copy, 1, 9000);
     expect(bytes).toEqual(await copy.snapshot().toBytes());
-    const loaded = createStore({ tables, snapshot: await readSnapshot(bytes), idWindow: 6000 });
+    const loaded = createStore({ ...options, snapshot: await readSnapshot(bytes) });
     expect(loaded.batchOf('request 3000')).toBeUndefined();
     expect(loaded.batchOf('request 3002')?.offset).toBe(3002);
     append(loaded, 9001, 9010);

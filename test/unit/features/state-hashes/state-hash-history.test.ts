@@ -52,15 +52,19 @@ describe('store.stateHash', () => {
   });
 
   it('returns to its old value when the state does, also after ids have expired', () => {
-    const { store, put } = open({ idWindow: 2 });
-    put('a', 1);
-    const first = store.stateHash();
-    put('b', 1, 'named');
-    store.transact((tx) => tx.items.delete('b'));
-    expect(store.stateHash()).not.toBe(first);
-    put('c', 1);
-    store.transact((tx) => tx.items.delete('c'));
-    expect(store.stateHash()).toBe(first);
+    let now = 0;
+    const [one, other] = [open({ idWindow: 1, clock: () => now }), open({ idWindow: 1, clock: () => now })];
+    one.put('a', 1, 'named');
+    other.put('a', 1);
+    for (const { put } of [one, other]) put('a', 2, 'newer');
+    const before = other.store.stateHash();
+    expect(one.store.stateHash()).not.toBe(before);
+    now = 300_001;
+    for (const { store, put } of [one, other]) {
+      put('c', 1);
+      store.transact((tx) => tx.items.delete('c'));
+      expect(store.stateHash()).toBe(before);
+    }
   });
 
   it('is known for every readable offset, also in subscribers', () => {

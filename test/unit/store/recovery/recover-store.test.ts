@@ -60,11 +60,12 @@ describe('opening a store', () => {
 
   it('recovers only the transaction ids within its idWindow', async () => {
     const medium = new MemoryMedium();
-    const store = await openOn(medium);
+    let now = 0;
+    const store = await openOn(medium, { clock: () => (now += 300_000) });
     for (let n = 1; n <= 5; n++) await put(store, 'a', n, `t${n}`);
     await store.saveSnapshot();
     await store.close();
-    const again = await openOn(medium, { idWindow: 2 });
+    const again = await openOn(medium, { idWindow: 2, clock: () => now });
     expect((await put(again, 'a', 9, 't4')).repeated).toBe(true);
     expect((await put(again, 'a', 9, 't3')).repeated).toBeUndefined();
     await again.close();

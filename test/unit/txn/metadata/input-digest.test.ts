@@ -9,8 +9,8 @@ const tables = { items: table(t.strict({ id: t.string }), { primaryKey: 'id' }) 
 
 describe('a repeated transaction id', () => {
   const open = () => {
-    const store = createStore({ tables, idWindow: 3, keep: { batches: 2 } });
     let n = 0;
+    const store = createStore({ tables, idWindow: 3, keep: { batches: 2 }, clock: () => n * 120_000 });
     const put = (id: string, input?: unknown) =>
       store.transact((tx) => tx.items.put({ id: `${++n}` }), { id, ...(input !== undefined && { input }) });
     return { store, put };
