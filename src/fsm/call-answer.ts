@@ -11,7 +11,7 @@ export class NotRun extends Error {
 
 /** The answer to an entry whose command comes from a server. */
 export function answerOf(
-  { kind, value, refusal }: CallResult,
+  { kind, value, refusal, original }: CallResult,
   index: number,
   offset: number,
   cause?: RejectionReason,
@@ -25,7 +25,8 @@ export function answerOf(
     return { status: 'rejected', index, offset, code: 'Conflict', message: 'an earlier command is missing', call };
   // A reused id belongs to another command, so its refusal is no earlier outcome.
   const isRepeated = kind === 'repeated' && refusal?.reason !== 'IdReused';
-  const entry = { index, offset, ...(isRepeated && { repeated: true as const }) };
+  const batch = { index: original?.index ?? index, offset: original?.offset ?? offset };
+  const entry = { ...batch, ...(isRepeated && { repeated: true as const }) };
   if (refusal === undefined) return { status: 'accepted', ...entry, value, call };
   const { code } = refusal;
   const text = cause?.message ?? refusal.message ?? code;

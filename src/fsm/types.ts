@@ -18,7 +18,10 @@ export type Answer<A> =
       readonly index: number;
       readonly offset: number;
       readonly value: A;
-      /** Set if an earlier entry has run the command. The `value` is from then, but `index` and `offset` are new. */
+      /**
+       * Set if an earlier entry has run the command. The `value`, `index` and `offset` are those of that entry. If it
+       * ran under the rules of memoir 0.14 or earlier, `index` and `offset` are those of the retry.
+       */
       readonly repeated?: true;
       readonly call?: CallAnswer;
     }
@@ -34,7 +37,7 @@ export type Answer<A> =
       readonly data?: unknown;
       /** The `userMessage` of the `Rejection`. */
       readonly userMessage?: string;
-      /** Set if an earlier entry has run the command, and was rejected. */
+      /** Set if an earlier entry has run the command, and was rejected. `index` and `offset` are as described above. */
       readonly repeated?: true;
       readonly call?: CallAnswer;
     }

@@ -134,6 +134,7 @@ export class CommandRunner {
       record: recorded ? { ...record, entry: recorded } : record,
       acceptedMeta: work?.acceptedMeta,
       rejectedMeta: work?.rejectedMeta,
+      index: () => entryNow()?.index,
       run(tx) {
         if (progress.deadline.aborted) throw new MemoirError('Aborted', 'the call has ended');
         // The leader of a cluster also runs the calls of servers, which have checked their users' room.
@@ -166,10 +167,18 @@ export class CommandRunner {
 
 /** @throws the `Rejection` of a call that was refused */
 export function resultOfCall({ offset, result, appended, failure }: Ended): CommandResult<unknown> {
-  const { kind, value, refusal } = result;
+  const { kind, value, refusal, original } = result;
   // A reused id belongs to another command, so its refusal is no earlier outcome.
   const mark = kind === 'repeated' && refusal?.reason !== 'IdReused' ? { repeated: true as const } : undefined;
-  if (refusal === undefined) return { value, offset, ...(mark ?? (appended === false && { appended })) };
+  if (refusal === undefined) {
+    if (mark === undefined) return { value, offset, ...(appended === false && { appended }) };
+    return {
+      value,
+      offset: original?.offset ?? offset,
+      ...mark,
+      ...(original === undefined && { hasLaterOffset: true }),
+    };
+  }
   const { code, data, userMessage, reason } = refusal;
   // The command may have been accepted, which a Rejection would deny.
   if (reason === 'ResultDeleted')

@@ -233,12 +233,17 @@ export interface CommandRunOptions {
 /** What a command has returned. */
 export interface CommandResult<A> {
   readonly value: A;
-  /** The offset of its batch, or the store's head if the call has written nothing or is `repeated`. */
+  /** The offset of its batch, also if the call is `repeated`. It is the store's head if the call wrote nothing. */
   readonly offset: number;
   /** Set if the command has run and written nothing. `undo` then does nothing for this result. */
   readonly appended?: false;
-  /** Set if an earlier call with the same `id` has run the command. The `value` is from then. */
+  /** Set if an earlier call with the same `id` has run the command. The `value` and the `offset` are from then. */
   readonly repeated?: true;
+  /**
+   * Set if the call is `repeated`, and memoir 0.14 has stored its outcome, without an offset. The `offset` is then the
+   * store's head, and `undo` refuses this result.
+   */
+  readonly hasLaterOffset?: true;
 }
 
 /** The method of a store that has the option `commands`. */

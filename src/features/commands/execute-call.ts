@@ -45,6 +45,8 @@ export interface Execution {
   /** Added to the `meta` of the batch, depending on the outcome. With `rejectedMeta`, every failure is remembered. */
   readonly acceptedMeta?: Meta | undefined;
   readonly rejectedMeta?: Meta | undefined;
+  /** The index of the running transaction's batch, in a cluster. */
+  readonly index?: () => number | undefined;
   /** Catches up with a shared log. Returns undefined if there is none, or if that is done already. */
   readonly sync: () => Promise<void> | undefined;
   /** Gets each error of the command, and returns the one that becomes the outcome. */
@@ -78,7 +80,7 @@ export async function executeCall(
     progress.tx = tx;
     progress.thrown = undefined;
     try {
-      return runOnce(tx, call, () => run(tx));
+      return runOnce(tx, call, () => run(tx), execution.index?.());
     } catch (error) {
       if (!lacksEvents(tx)) progress.thrown = { error };
       throw error;

@@ -9,7 +9,7 @@ import type { HiddenFields } from '../../txn/writes/write-context.js';
 import { callInfo, sequenceId, type TraceContext, type User } from '../sessions/caller.js';
 import { ERASED_DIGEST, type Refusal } from '../sessions/outcomes.js';
 import { rejectionReason } from './rejection.js';
-import type { SessionTables, StoredOutcome } from './session-tables.js';
+import type { OutcomeBatch, SessionTables, StoredOutcome } from './session-tables.js';
 import type { CallAnswer } from './command-types.js';
 
 interface AnyCall {
@@ -49,7 +49,10 @@ export interface PlainCall extends Omit<AnyCall, 'retentionMs'> {
 }
 
 /** The outcome of a call. */
-export interface CallResult extends CallAnswer, StoredOutcome {}
+export interface CallResult extends CallAnswer, StoredOutcome {
+  /** For a repeated call, the batch that has stored its outcome, if that is known. */
+  readonly original?: { readonly offset: number; readonly index?: number | undefined };
+}
 
 type Tx = Transaction<SessionTables>;
 
@@ -78,10 +81,12 @@ export function idOfCall(call: Call | PlainCall): string {
  *
  * An expired session looks like a new one, so a repeated command says how long ago it was first sent. A duration needs
  * no agreement between the clocks of the client and the server.
+ *
+ * @param index that of the transaction's batch, in a cluster or a state machine
  */
-export function runOnce(tx: object, call: Call | PlainCall, run: () => unknown): CallResult {
+export function runOnce(tx: object, call: Call | PlainCall, run: () => unknown, index?: number): CallResult {
   if ('isPlain' in call) return outcomeOf(tx, call, run);
-  return 'client' in call ? runInSequence(tx as Tx, call, run) : runById(tx as Tx, call, run);
+  return 'client' in call ? runInSequence(tx as Tx, call, run, index) : runById(tx as Tx, call, run, index);
 }
 
 /**
@@ -96,7 +101,7 @@ export function isRemembered(call: Call | PlainCall): boolean {
   return call.isFinal ?? (refusal.code !== 'CommandFailed' && (refusal.reason ?? refusal.path) === undefined);
 }
 
-function runInSequence(tx: Tx, call: SequenceCall, run: () => unknown): CallResult {
+function runInSequence(tx: Tx, call: SequenceCall, run: () => unknown, index: number | undefined): CallResult {
   const { client, sequence, retentionMs } = call;
   const user = String(call.user.id);
   const session = tx[SESSIONS].get([user, client]);
@@ -113,12 +118,12 @@ function runInSequence(tx: Tx, call: SequenceCall, run: () => unknown): CallResu
   tx[SESSIONS].put({ user, client, sequence, confirmed, expires });
   if (session !== undefined && confirmed > session.confirmed)
     tx[OUTCOMES].deleteRange({ gte: [user, client], lte: [user, client, confirmed], limit: FORGET_MAX });
-  const { value, refusal } = result;
-  if (value !== undefined || refusal !== undefined) tx[OUTCOMES].insert({ user, client, sequence, value, refusal });
+  if (result.value !== undefined || result.refusal !== undefined)
+    tx[OUTCOMES].insert({ user, client, sequence, ...outcomeFields(tx, result, index) });
   return result;
 }
 
-function runById(tx: Tx, call: IdCall, run: () => unknown): CallResult {
+function runById(tx: Tx, call: IdCall, run: () => unknown, index: number | undefined): CallResult {
   const { id, digest, after } = call;
   const user = String(call.user.id);
   const ids = tx[COMMAND_IDS];
@@ -133,8 +138,14 @@ function runById(tx: Tx, call: IdCall, run: () => unknown): CallResult {
   const result = outcomeOf(tx, call, run);
   // Entries under rules version 0 store every failure.
   if (!isRemembered(call) && openOf(tx).rulesVersion >= 1) return result;
-  ids.insert({ user, id, digest, expires: tx.at + call.retentionMs, value: result.value, refusal: result.refusal });
+  ids.insert({ user, id, digest, expires: tx.at + call.retentionMs, ...outcomeFields(tx, result, index) });
   return result;
+}
+
+/** Rules before version 3 do not store where the batch is. */
+function outcomeFields(tx: Tx, { value, refusal }: CallResult, index?: number): StoredOutcome & OutcomeBatch {
+  const { rulesVersion, offset } = openOf(tx);
+  return rulesVersion >= 3 ? { value, refusal, offset, index } : { value, refusal };
 }
 
 /** True if an erasure may have replaced ids by their hashes. Rules version 0 does not look for those. */
@@ -173,8 +184,8 @@ export function refusePromise(value: unknown): unknown {
   throw new MemoirError('AsyncBody', 'the handler of a command must be synchronous, but returned a promise');
 }
 
-function repeated(outcome: StoredOutcome | undefined): CallResult {
-  return { kind: 'repeated', value: outcome?.value, refusal: outcome?.refusal };
+function repeated({ value, refusal, offset, index }: StoredOutcome & OutcomeBatch = {}): CallResult {
+  return { kind: 'repeated', value, refusal, ...(offset !== undefined && { original: { offset, index } }) };
 }
 
 export function expiredRefusal(cause: string): Refusal {

@@ -14,6 +14,13 @@ export interface StoredOutcome {
   readonly refusal?: Refusal | undefined;
 }
 
+/** Where the batch that has stored an outcome is. Outcomes of memoir 0.14, and of rules before version 3, lack it. */
+export interface OutcomeBatch {
+  readonly offset?: number | undefined;
+  /** Only in a cluster or a state machine. It does not follow from the offset once the log has been restored. */
+  readonly index?: number | undefined;
+}
+
 /** The state of one client's command queue. */
 export interface SessionRow {
   readonly user: string;
@@ -26,14 +33,14 @@ export interface SessionRow {
 }
 
 /** An outcome that its client has not confirmed yet. A command that was accepted without a value needs no row. */
-export interface OutcomeRow extends StoredOutcome {
+export interface OutcomeRow extends StoredOutcome, OutcomeBatch {
   readonly user: string;
   readonly client: string;
   readonly sequence: number;
 }
 
 /** The outcome of a command with an id. */
-export interface CommandIdRow extends StoredOutcome {
+export interface CommandIdRow extends StoredOutcome, OutcomeBatch {
   readonly user: string;
   readonly id: string;
   /** The digest of the command's name and input. */
@@ -67,7 +74,9 @@ export type SessionTables = {
  * ```
  */
 export function sessionTables(): SessionTables {
-  const outcome = { value: t.unknown, refusal: t.union([t.UnknownRecord, t.undefined]) };
+  const optionalNumber = t.union([t.number, t.undefined]);
+  const batch = { offset: optionalNumber, index: optionalNumber };
+  const outcome = { value: t.unknown, refusal: t.union([t.UnknownRecord, t.undefined]), ...batch };
   const queue = { user: t.string, client: t.string, sequence: t.number };
   const sessions = table(t.strict({ ...queue, confirmed: t.number, expires: t.number }), {
     primaryKey: ['user', 'client'],

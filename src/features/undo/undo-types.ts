@@ -23,7 +23,7 @@ export interface UndoRange {
 export type UndoableResult = {
   readonly offset: number;
   readonly appended?: false | undefined;
-  readonly repeated?: true | undefined;
+  readonly hasLaterOffset?: true | undefined;
   /** An object with a lineage is a `Position`. */
   readonly lineage?: undefined;
 } & ({ readonly changes: readonly unknown[] } | { readonly value: unknown });
@@ -87,7 +87,7 @@ export interface UndoMethod<S extends Tables, E extends Events, IsAsync extends 
    * @returns the new batch, whose `meta.undoes` is the offset of the undone batch; a promise if `transact` returns one
    * @throws `Conflict` with the `rows` that have changed since, or if an upgrade wrote or has since read them;
    *   `UniqueViolation` if a key has been taken since; `OffsetCompacted`, `OffsetInFuture`; `OptionInvalid` if the
-   *   batch has events and `compensate` is missing, or for the result of a repeated command; `LineageChanged` if this
+   *   batch has events and `compensate` is missing, or for a result with `hasLaterOffset`; `LineageChanged` if this
    *   log has a batch with another time or id at the result's offset; and the errors of `transact`
    */
   undo<A = undefined>(

@@ -43,7 +43,7 @@ interface Target {
 /** Implements `undo`. */
 export function undo(parts: UndoParts, writer: StoreWriter, subject: UndoTarget | ChosenBatch, given: object): unknown {
   const options = checkUndoOptions(given, isRange(subject));
-  if (isResult(subject)) refuseRepeatedCommand(subject);
+  if (isResult(subject)) refuseLaterOffset(subject);
   if ((subject as Partial<UndoableResult> | null)?.appended === false) return undoNothing(parts, options);
   const point = isResult(subject) ? subject.offset : subject;
   const run = (target: Target): unknown => {
@@ -61,12 +61,11 @@ function isResult(target: unknown): target is UndoableResult {
   return ('changes' in target || 'value' in target) && (target as Partial<Position>).lineage === undefined;
 }
 
-/** A repeated transaction returns its first batch, but an id of a command remembers only the outcome. */
-function refuseRepeatedCommand(result: UndoableResult): void {
-  if (result.repeated !== true || 'changes' in result) return;
+function refuseLaterOffset(result: UndoableResult): void {
+  if (result.hasLaterOffset !== true) return;
   const message =
-    'this is the result of a repeated command, so its offset is not that of the batch to undo: find that batch in ' +
-    'the history of a row that the command has changed, and pass its offset';
+    'this is the result of a repeated command whose outcome was stored without an offset, so its offset is not that ' +
+    'of the batch to undo: find that batch in the history of a row that the command has changed, and pass its offset';
   throw new MemoirError('OptionInvalid', message);
 }
 

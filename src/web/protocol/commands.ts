@@ -43,7 +43,10 @@ export type CommandOutcome = (
   | { readonly status: 'accepted'; readonly value?: unknown }
   | ({ readonly status: 'rejected' } & Refusal)
 ) & {
-  /** A log position that includes the command: that of its own batch, or a later position if `repeated` is true. */
+  /**
+   * The position of the command's batch, also if it is `repeated`. A retry gets a later position if no offset was
+   * stored: for an outcome of memoir 0.14, and for a command in a queue that was accepted without a value.
+   */
   readonly position: Position;
   /** True if this is the stored outcome of an earlier request. */
   readonly repeated?: true;

@@ -29,6 +29,7 @@ import {
   withoutPrevious,
 } from '../../support/state-machines/old-clusters.js';
 import { asMessage, tableIn } from '../../support/state-machines/untyped-reads.js';
+import { sessionTablesWithoutOffsets } from '../../support/state-machines/session-tables-without-offsets.js';
 
 const named = <R extends object>(release: R) => ({ ...release, environment: 'golden' });
 const oldHash = async (node: TestNode) => node.store.stateHash(await lastOldOffset(node));
@@ -177,7 +178,9 @@ it.each([
   ['snapshot', { snapshot: deploys.snapshot, entries: deploys.entries }],
 ])('finds the ids of the active and the replaced release in the %s of a deploy', async (_, log) => {
   const { open } = oldCluster(log, { members: ['a', 'b'], hasFolders: false });
-  const nodes = [await open('a', { ...ofBatches(), release: 2 }), await open('b', { ...ofBatches(), release: 1 })];
+  // The id of a release covers the session tables.
+  const written = { ...ofBatches(), tables: { ...ofBatches().tables, ...sessionTablesWithoutOffsets() } };
+  const nodes = [await open('a', { ...written, release: 2 }), await open('b', { ...written, release: 1 })];
   await nodes[0]!.waitForRelease();
   await until(() =>
     expect(nodes.map((node) => node.status())).toMatchObject([

@@ -17,7 +17,7 @@ describe('a repeated command', () => {
     expect(await failureOf(nodes[2].run('remove', 'b', { id: 'remove' }))).not.toHaveProperty('repeated');
     for (const node of nodes) {
       const again = await node.run('add', job, { id: 'add' });
-      expect(again).toEqual({ value: 'a', index: node.appliedIndex, offset: node.store.head, repeated: true });
+      expect(again).toEqual({ ...first, value: 'a', repeated: true });
       const rejection = await failureOf(node.run('remove', 'b', { id: 'remove' }));
       expect(rejection).toMatchObject({ name: 'Rejection', code: 'Missing', data: { id: 'b' }, repeated: true });
     }

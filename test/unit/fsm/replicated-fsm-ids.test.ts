@@ -40,6 +40,18 @@ describe.each([{}, { codec: avro }] as const)('an id with the options of case %#
     expect(restored.fsm.stateHash()).toBe(first.fsm.stateHash());
   });
 
+  it.each([100, -100])('gets the index and the offset of the first entry that books %i', async (cents) => {
+    const [first, restored] = [bank(), bank()];
+    first.run(1);
+    expect(first.run(cents, 'p')).toMatchObject({ index: 4, offset: 2 });
+    first.run(1);
+    await restored.fsm.restore(await bytesOf(first.fsm));
+    for (const { fsm, run } of [first, restored]) {
+      expect(run(cents, 'p')).toMatchObject({ index: 4, offset: 2, repeated: true });
+      expect([fsm.appliedIndex, run(7, 'p')]).toMatchObject([8, { index: 10, code: 'Conflict' }]);
+    }
+  });
+
   it('gets the first rejection', () => {
     const { run } = bank();
     run(-5, 'p');

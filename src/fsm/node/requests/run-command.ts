@@ -87,5 +87,5 @@ async function forward(host: CommandHost, encoded: EncodedCall, deadline: Abort)
 export function committedOf({ index, offset, result, failure, reason }: CallOutcome & Ended): Committed<unknown> {
   const { refusal } = result;
   const told = refusal && reason ? { ...result, refusal: { ...refusal, message: reason.message } } : result;
-  return { ...resultOfCall({ offset, result: told, failure }), index };
+  return { ...resultOfCall({ offset, result: told, failure }), index: result.original?.index ?? index };
 }

@@ -99,8 +99,9 @@ function withoutPredecessor(job: Job): Job {
 }
 
 /** Builds the outcome to send, filtered if needed: state machines store it whole, as does `hideInResults: false`. */
-function outcomeOf({ result, position, isFiltered }: Executed, job: Job): CommandOutcome {
-  const { kind, value, refusal } = result;
+function outcomeOf({ result, position: own, isFiltered }: Executed, job: Job): CommandOutcome {
+  const { kind, value, refusal, original } = result;
+  const position = original === undefined ? own : { ...own, offset: original.offset };
   const { filter } = job;
   const outcome: CommandOutcome =
     refusal === undefined

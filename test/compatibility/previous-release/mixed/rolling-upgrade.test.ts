@@ -25,21 +25,22 @@ it('upgrades one node at a time under writes, while each version leads and crash
   const writers = new Writers(cluster);
   await writers.during(() => cluster.elect('c'));
   await writers.during(() => restart(cluster, 'a', NEW));
-  await writers.during(() => cluster.elect('a'));
-  await writers.during(() => restart(cluster, 'a', NEW, 'a crash'));
   await writers.during(() => restart(cluster, 'b', NEW));
+  // The session tables differ, so this is a deploy: the previous version leads as long as a voter runs it.
   await writers.during(() => cluster.elect('c'));
   await writers.during(() => restart(cluster, 'c', NEW, 'a crash'));
+  await writers.during(() => cluster.elect('a'));
+  await writers.during(() => restart(cluster, 'a', NEW, 'a crash'));
   await expectWhole(cluster, writers);
 });
 
-it('lets a node that has led with the new version return to the previous one', async () => {
+it('lets a cluster that the new version has led return to the previous one', async () => {
   const cluster = await Cluster.found({ version: OLD });
   const writers = new Writers(cluster);
-  await writers.during(() => restart(cluster, 'a', NEW));
-  await writers.during(() => cluster.elect('a'));
-  await writers.during(() => restart(cluster, 'a', OLD));
-  await writers.during(() => cluster.elect('a'));
+  for (const version of [NEW, OLD]) {
+    for (const id of ['a', 'b', 'c']) await writers.during(() => restart(cluster, id, version));
+    await writers.during(() => cluster.elect('a'));
+  }
   await expectWhole(cluster, writers);
 });
 

@@ -121,6 +121,14 @@ describe.each(Object.entries(places))('run on %s', (_name, place) => {
     return app;
   }
 
+  it('gives a retry the offset and the index of its original batch', async () => {
+    const app = await open();
+    await app.run('flag', 'earlier');
+    const first = await app.run('add', 'mine', { id: 'request' });
+    await app.run('flag', 'later');
+    expect(await app.run('add', 'mine', { id: 'request' })).toEqual({ ...first, repeated: true });
+  });
+
   it('gives the same outcomes, and stores the same ids', async () => {
     const app = await open();
     for (const [name, input, options, outcome] of CALLS) {
@@ -135,6 +143,8 @@ describe.each(Object.entries(places))('run on %s', (_name, place) => {
       digest: 49233,
       expires: expect.any(Number),
       value: 'a',
+      offset: expect.any(Number),
+      ...('appliedIndex' in app && { index: expect.any(Number) }),
     });
     expect(await app.read((view) => view.flags.has('rolled back'))).toBe(false);
     await expect(app.run('fail', 'reject', { id: 'first' })).rejects.toThrow('the id was used for another command');

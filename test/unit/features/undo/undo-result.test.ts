@@ -99,12 +99,26 @@ describe.each([
     expect(await idsOf(runner)).toEqual(['bo']);
   });
 
-  it('keeps the batch of another caller if the command has written nothing, or was repeated', async () => {
+  it('takes back the original batch of a repeated command', async () => {
     await using runner = (await open()) as Runner;
     await runner.run('put', 'ada', { id: 'request' });
     await runner.run('put', 'bo');
+    await runner.undo(await runner.run('put', 'ada', { id: 'request' }));
+    expect(await idsOf(runner)).toEqual(['bo']);
+  });
+
+  it('keeps the batch of another caller if the command has written nothing, or its outcome has no offset', async () => {
+    await using runner = (await open()) as Runner;
+    await runner.run('put', 'ada', { id: 'request' });
+    const store = (runner as Partial<Runner>).store ?? (runner as unknown as Runner['store']);
+    await store.transact((tx) => {
+      const { offset: _offset, index: _index, ...older } = tx['memoir.commandIds'].get(['memoir.node', 'request'])!;
+      tx['memoir.commandIds'].put(older);
+    });
+    const { offset } = await runner.run('put', 'bo');
     const repeated = await runner.run('put', 'ada', { id: 'request' });
-    await expect(runner.undo(repeated)).rejects.toThrow('the result of a repeated command');
+    expect(repeated).toMatchObject({ offset, repeated: true, hasLaterOffset: true });
+    await expect(runner.undo(repeated)).rejects.toThrow('stored without an offset');
     await runner.undo(await runner.run('put', 'ada'));
     expect(await idsOf(runner)).toEqual(['ada', 'bo']);
   });

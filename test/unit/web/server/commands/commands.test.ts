@@ -41,6 +41,16 @@ describe('a command with an id', () => {
     expect(store.head).toBe(head);
   });
 
+  it.each([
+    { commands: [{ id: '1', name: 'echo', input: 1 }] },
+    { client: 'tab', commands: [{ sequence: 1, name: 'echo', input: 1 }] },
+  ])('has the position of its original batch when %j is sent again', async (request) => {
+    const { post } = servedBank();
+    const [first] = (await post(request)).body.outcomes;
+    await post({ id: 'later', name: 'echo', input: 2 });
+    expect((await post(request)).body.outcomes).toEqual([{ ...first, repeated: true }]);
+  });
+
   it('is refused if its id comes back with another input, but not for another order of fields or user', async () => {
     const { post } = servedBank();
     await post({ id: '1', name: 'echo', input: { a: 1, b: 2 } });
