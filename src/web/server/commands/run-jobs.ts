@@ -108,7 +108,9 @@ function withoutPredecessor(job: Job): Job {
 
 /** Builds the outcome to send, filtered if needed: state machines store it whole, as does `hideInResults: false`. */
 function* outcomeOf(executed: Executed, job: Job, { withholdRows }: JobRunner): Steps<CommandOutcome> {
-  const { result, position, isFiltered } = executed;
+  const { result, isFiltered } = executed;
+  const { original } = result;
+  const position = original === undefined ? executed.position : { ...executed.position, offset: original.offset };
   const { filter } = job;
   let { value, refusal } = result;
   if (withholdRows !== undefined) {
