@@ -1,5 +1,5 @@
-// A program reschedules its repeating jobs at each start, which must neither lose a run nor add one. So the timer keeps
-// its due time if that run is overdue, or if the requested time would add a run. The request applies after that run.
+// How the entries of a state machine before rules version 3 schedule a repeating timer again. The timer keeps its due
+// time if that run is overdue, or if the requested time would add a run. The request applies after that run.
 
 import { MemoirError, show } from '../../platform/errors.js';
 import type { OpenTransaction } from '../../txn/transaction.js';

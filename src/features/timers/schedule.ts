@@ -54,13 +54,11 @@ export function schedule<E extends Events, C extends { readonly handler: (...arg
 ): void;
 /**
  * Sets a timer that emits an event. When it is due, a transaction of its own removes it and emits its event, exactly
- * once. A timer that has the same key is replaced. If both repeat and have the same type, an overdue run still
- * fires. If they also have the same `repeat`, postponing a run that is not yet due is refused: check with `getTimer`,
- * or call `unschedule` first. Timers with equal times fire in the order in which they were set.
+ * once. A timer that has the same key is replaced. Timers with equal times fire in the order in which they were set.
  *
- * If both have the same `repeat`, an `at` that has passed adds no run. Neither does an `at` within the next minute, if
- * it is over half an interval before the next run. The timer keeps that next run, and the later ones are counted from
- * `at`. To run the job now, call `unschedule` first.
+ * A repeating timer that is scheduled again with the same key and `repeat` keeps its due time, and takes the new event,
+ * data, `stream` and `meta`. So a program can schedule its jobs at each start. To move such a timer, or to run it now,
+ * call `unschedule` first.
  *
  * A timer has at most 64 KiB, and counts towards the limits of the store. It is parked if its transaction fails, if the
  * release lacks its event type or its function in `repeats`, or if that function throws or returns no later time. A log
@@ -135,7 +133,8 @@ export function unschedule<E extends Events>(tx: Scheduler<E>, key: string): voi
 /**
  * Unparks a timer, and keeps its old due time. Does nothing if no parked timer has the key.
  *
- * A parked timer does not fire, does not repeat, and blocks no other timer. It keeps the message in `parked.error`.
+ * A parked timer does not fire, does not repeat, and blocks no other timer. It keeps the message in `parked.error`. On a
+ * machine of `createFsm`, that text may have only the error's code, and `onError` gets the cause.
  *
  * @throws `OptionInvalid`, `TransactionEnded`
  *

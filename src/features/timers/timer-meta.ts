@@ -12,7 +12,7 @@ import type { OpenTransaction } from '../../txn/transaction.js';
 const NEXT = 'memoir.next';
 const ID = 'memoir.id';
 
-/** The due time after the next run, if the timer was scheduled again and has kept that run. */
+/** The due time after the next run, if rules before version 3 have moved the timer and kept that run. */
 export function scheduledNext({ timer }: Meta): number | undefined {
   return isPlainObject(timer) ? (timer[NEXT] as number | undefined) : undefined;
 }

@@ -3,9 +3,9 @@ import type { Meta } from '../../log/batch.js';
 /** Options of `schedule`. */
 export interface ScheduleOptions {
   /**
-   * When the timer is due: a Date, or milliseconds since 1970. A time in the past is due at once, unless the key
-   * has a timer with the same `repeat`. One between 1970 and March 1973 is refused as seconds or a duration, unless the
-   * store's clock is that early too.
+   * When the timer is due: a Date, or milliseconds since 1970. A time in the past is due at once. One between 1970 and
+   * March 1973 is refused as seconds or a duration, unless the store's clock is that early too. If the key already has
+   * a repeating timer with the same `repeat`, that timer keeps its due time instead.
    */
   readonly at: Date | number;
   /** Names the timer, and replaces the one that has this key. Default: a new key. */

@@ -15,7 +15,7 @@ import { EmittingTransaction, eventsOf } from '../events/transaction-events.js';
 import { checkTimerCommand } from './check-command.js';
 import { checkMilliseconds, checkSchedule, checkTimerKey } from './check-schedule.js';
 import { withOverdueRun } from './overdue-run.js';
-import { timerIdOf, withTimerId } from './timer-meta.js';
+import { scheduledNext, timerIdOf, withScheduledNext, withTimerId } from './timer-meta.js';
 import type { TimerRow } from './timer-row.js';
 import { timerTableIn } from './timer-table.js';
 import { platform } from '../../platform/platform.js';
@@ -145,13 +145,21 @@ function putTimer(tx: OpenTransaction, table: TimerTable, timer: NewTimer): void
   withNextSerial(tx, (serial) => {
     const timerKey = timer.timerKey === undefined ? freeKey(table, serial) : storedKey(tx, table, timer.timerKey);
     const replaced = table.get(timerKey) as TimerRow | undefined;
-    const kept = withOverdueRun(tx, timer, replaced);
+    const kept = tx.rules.version < 3 ? withOverdueRun(tx, timer, replaced) : withKeptDueTime(timer, replaced);
     // A timer that keeps its due time keeps its id, since a program may schedule it again after a restore.
     const meta = withTimerId(tx, kept.meta, serial, replaced?.at === kept.at ? timerIdOf(replaced.meta) : undefined);
     // Delete first: `put` would copy the old event's fields that only another release defines to the new event.
     if (replaced !== undefined && unknownFieldsOf(replaced) !== undefined) table.delete(timerKey);
     table.put({ ...kept, meta, timerKey, offset: tx.offset, serial });
   });
+}
+
+/** A program schedules its jobs at each start, so a timer with the same key and `repeat` keeps its due time. */
+function withKeptDueTime(timer: NewTimer, old: TimerRow | undefined): NewTimer {
+  if (old?.repeat === undefined || old.repeat !== timer.repeat) return timer;
+  // Earlier rules may have stored the due time after the next run, too.
+  const next = scheduledNext(old.meta);
+  return { ...timer, at: old.at, meta: next === undefined ? timer.meta : withScheduledNext(timer.meta, next) };
 }
 
 /** Deletes a timer. Its `parked` field was written without limits, so it does not count against `batchBytesMax`. */

@@ -4,7 +4,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { commandOn } from '../../../src/entries/commands.js';
 import { createFsm } from '../../../src/entries/fsm.js';
 import { listTimers, schedule, type NextTime } from '../../../src/entries/index.js';
-import { decodeCommand, encodeCommand } from '../../../src/fsm/command-encoding.js';
+import { decodeCommand, encodeCommand, markCommand } from '../../../src/fsm/command-encoding.js';
 import { events, reminders, tables, textsOf } from '../../support/stores/reminders.js';
 
 const Input = t.strict({ text: t.string, at: t.number, repeat: t.union([t.string, t.undefined]) });
@@ -61,8 +61,17 @@ describe('the timers of a state machine', () => {
     expect(follower.store.stats().timers).toMatchObject({ waiting: 0, parked: 2 });
   });
 
-  it('keep an overdue run when they are scheduled again, and are not postponed', async () => {
+  it('keep their due time when they are scheduled again with the same `repeat`', () => {
     const { leader, follower, propose, set } = cluster({ soon: (after) => after.getTime() + 7 });
+    set('a', 10, 'soon');
+    expect([set('a', 50, 'soon'), listTimers(follower.store.now())]).toMatchObject(['accepted', [{ at: 10 }]]);
+    expect(leader.timerEntries({ at: 30 }).map(propose)).toEqual(['accepted']);
+    expect([textsOf(follower.store), listTimers(follower.store.now())]).toMatchObject([['a'], [{ at: 37 }]]);
+  });
+
+  it('keep an overdue run, and are not postponed, under the rules of 0.14', async () => {
+    const { leader, follower, propose, set } = cluster({ soon: (after) => after.getTime() + 7 });
+    for (const data of [...leader.setupEntries({ at: 1 })]) propose(markCommand(data, 2));
     set('a', 10, 'soon');
     expect(set('a', 11, 'soon')).toBe('rejected');
     propose(leader.encode('remind', { text: 'a', at: 50, repeat: 'soon' }, { at: 20 }));

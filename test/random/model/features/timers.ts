@@ -31,8 +31,7 @@ const inOrder = (all: ModelTimers) => sortBy(Object.values(all), 'at', 'order') 
 /** Undefined for the `tx` of a store. */
 const draftOf = (tx: Tx) => tx['draft'] as Draft | undefined;
 
-function nextTime({ at: due, scheduledAt: at = due, repeat }: ModelTimer, now: number): number | undefined {
-  if (at > now) return at;
+function nextTime({ at, repeat }: ModelTimer, now: number): number | undefined {
   if (typeof repeat !== 'number') return repeat === undefined ? undefined : now + MINUTE;
   let next = at;
   while (next <= now) next += repeat;
@@ -52,23 +51,8 @@ export const timers = feature({
 
     function setTimer(draft: Draft, timer: ModelTimer): void {
       const old = draft.timers[timer.key];
-      const isOverdue = old?.repeat !== undefined && old.at <= draft.at;
-      const isPostponed = old?.repeat !== undefined && old.repeat === timer.repeat && timer.at > old.at;
-      if (isPostponed && !isOverdue) throw new Refusal('OptionInvalid');
-      const { repeat } = timer;
-      const isNow = timer.at <= draft.at + MINUTE;
-      const isSoon = isNow && typeof repeat === 'number' && old !== undefined && timer.at < old.at - repeat / 2;
-      if (repeat !== undefined && old?.repeat === repeat && (timer.at <= draft.at || isSoon)) {
-        if (typeof repeat !== 'number') return draft.setTimer(timer.key, { ...timer, at: old.at });
-        let scheduledAt = timer.at;
-        while (scheduledAt <= old.at + repeat / 2) scheduledAt += repeat;
-        while (scheduledAt > old.at + 1.5 * repeat) scheduledAt -= repeat;
-        const isRunning = old.at - draft.at <= 1.5 * repeat;
-        const shift = timer.at < draft.at - MINUTE && { scheduledAt };
-        return draft.setTimer(timer.key, isRunning ? { ...timer, at: old.at, ...shift } : timer);
-      }
-      const keepsRun = isOverdue && timer.repeat !== undefined && timer.at > draft.at;
-      draft.setTimer(timer.key, keepsRun ? { ...timer, at: old.at, scheduledAt: timer.at } : timer);
+      const isSameJob = old?.repeat !== undefined && old.repeat === timer.repeat;
+      draft.setTimer(timer.key, isSameJob ? { ...timer, at: old.at } : timer);
     }
 
     function expectFired(timer: ModelTimer, offset: number, now: number): void {
@@ -78,10 +62,7 @@ export const timers = feature({
         const position = stream === undefined ? undefined : draft.tx.stream(stream).head + 1;
         if (input?.isRejected !== true) draft.events.push({ type: 'Noted', data, stream, position });
         const next = nextTime(timer, now);
-        draft.setTimer(
-          key,
-          next === undefined ? undefined : { ...timer, at: next, scheduledAt: undefined, order: ++order },
-        );
+        draft.setTimer(key, next === undefined ? undefined : { ...timer, at: next, order: ++order });
       };
       const outcome = input?.isRejected === true && { outcome: 'rejected', code: 'Unwanted' };
       const firing = { timer: { key, at, ...(input && { command: 'note' }) }, ...outcome };
@@ -100,8 +81,7 @@ export const timers = feature({
     const unknownRepeat = () => (NEW_RELEASES.some((name) => world.features.has(name)) ? 'soon' : 'unknown');
 
     function expectDone(timer: ModelTimer, offset: number, now: number): void {
-      const isParked = timer.repeat === 'unknown' && (timer.scheduledAt ?? now) <= now;
-      (isParked ? expectParked : expectFired)(timer, offset, now);
+      (timer.repeat === 'unknown' ? expectParked : expectFired)(timer, offset, now);
       tookEffect();
     }
 

@@ -17,8 +17,6 @@ export type ModelTimer = {
   readonly input?: { readonly no: number; readonly isRejected: boolean };
   readonly repeat?: number | string;
   readonly isParked: boolean;
-  /** The time with which it continues after an overdue run. */
-  readonly scheduledAt?: number | undefined;
   /** Increases whenever a timer is set. */
   readonly order: number;
 };

@@ -1,13 +1,16 @@
+// The rules of 0.14, which a state machine still applies to the entries of that version.
 import { describe, expect, it } from 'vitest';
 
 import { createStore, getTimer, schedule, unschedule, type ScheduleOptions } from '../../../../src/entries/index.js';
 import { olderRules } from '../../../support/stores/older-rules.js';
 import { reminders, textsOf } from '../../../support/stores/reminders.js';
 
+const OLD_RULES = olderRules({ version: 2 });
+
 /** A store at the time 2050, whose job was due at 2000. */
 function overdue(repeat: number | string = 1000) {
   const { clock, manual } = reminders();
-  const store = createStore({ ...manual, repeats: { soon: (after) => after.getTime() + 1000 } });
+  const store = createStore({ ...manual, ...OLD_RULES, repeats: { soon: (after) => after.getTime() + 1000 } });
   const set = (text: string, options: ScheduleOptions) =>
     store.transact((tx) => schedule(tx, 'Reminded', { text }, { key: 'job', ...options }));
   set('old', { at: 2000, repeat });
@@ -44,7 +47,11 @@ describe('a repeating timer that is scheduled again while it is overdue', () => 
     ['Renamed', 1000],
   ] as const)('fires as %s with the interval %i', async (type, repeat) => {
     const { clock, manual } = reminders();
-    const store = createStore({ ...manual, events: { ...manual.events, Renamed: manual.events.Reminded } });
+    const store = createStore({
+      ...manual,
+      ...OLD_RULES,
+      events: { ...manual.events, Renamed: manual.events.Reminded },
+    });
     store.transact((tx) => schedule(tx, 'Reminded', { text: '' }, { key: 'job', at: 2000, repeat: 1000 }));
     clock.now = 2050;
     store.transact((tx) => schedule(tx, type, { text: '' }, { key: 'job', at: 9000, repeat }));
@@ -108,7 +115,7 @@ describe('a repeating timer that is scheduled again for a past time', () => {
   const DAY = 24 * HOUR;
 
   /** A store whose program starts at these hours, and fires its timers every hour. Returns the hours of the runs. */
-  async function runsOf(starts: readonly number[], optionsAt: (now: number) => ScheduleOptions, rules: object = {}) {
+  async function runsOf(starts: readonly number[], optionsAt: (now: number) => ScheduleOptions, rules = OLD_RULES) {
     const { clock, manual } = reminders();
     const nightly = (after: Date) => midnight(after.getTime()) + DAY;
     using store = createStore({ ...manual, repeats: { nightly }, ...rules });
@@ -180,23 +187,6 @@ describe('a repeating timer that is scheduled again for a past time', () => {
 
   it('runs at each start in an entry of 0.13', async () => {
     expect(await runsOf([9, 11], daily, olderRules({ version: 1 }))).toEqual([9, 11, 24, 48]);
-  });
-});
-
-describe('the time of a timer', () => {
-  const NOW = Date.UTC(2027, 0, 1);
-  function setAt(at: number | Date, options: object = {}) {
-    const store = createStore({ ...reminders().manual, clock: () => NOW, ...options });
-    store.transact((tx) => schedule(tx, 'Reminded', { text: '' }, { key: 'job', at }));
-    return getTimer(store.now(), 'job')?.at;
-  }
-
-  it.each([NOW / 1000, new Date(NOW / 1000), 14 * 86_400_000])('is refused in seconds, or as a duration: %s', (at) => {
-    expect(() => setAt(at)).toThrow('must be milliseconds since 1970');
-  });
-
-  it('may be in the past, 0, or as early as the clock', () => {
-    expect([setAt(NOW - 1e10), setAt(0), setAt(5000, { clock: () => 1000 })]).toEqual([NOW - 1e10, 0, 5000]);
   });
 });
 
