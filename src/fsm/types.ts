@@ -93,7 +93,8 @@ export interface SetupOptions {
    * Default: false.
    *
    * Under the rules of 0.14, machines do not compare their state hashes, a command cannot read its own events in a
-   * projection with `sources`, and a fold can get copies of an unchanged value in `before` and `after`. Under those of
+   * projection with `sources`, and a fold can get copies of an unchanged value in `before` and `after`. A parked timer
+   * stores the message of its error, and scheduling a repeating timer again can move it, or fail. Under the rules of
    * 0.13, a command cannot read its own events in any projection, and `durable.scan` passes on copies of its states.
    *
    * Under the rules of 0.12 and earlier, in addition, `undefined` in a patch clears the field, a command can modify a

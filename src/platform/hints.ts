@@ -1,5 +1,5 @@
-// Hints are advice that is appended to an error's message, but never stored. A parked timer stores its error message,
-// which must be equal on all nodes, whatever their memoir version. So new advice for errors in folds must be a hint.
+// Hints are advice that is appended to an error's message, but never stored. Before rules version 3, a state machine
+// stores the message in a parked timer, so it must never change. New advice for errors in folds must be a hint.
 
 import { messageOf } from './error-message.js';
 import { MemoirError, type ErrorCode, type ErrorFields } from './errors.js';

@@ -1,6 +1,7 @@
 import type { Meta } from '../../log/batch.js';
-import { PublicTransaction } from '../../txn/transaction.js';
+import { PublicTransaction, type OpenTransaction } from '../../txn/transaction.js';
 import type { EntryInfo } from '../commands/command-types.js';
+import { rejectionReason } from '../commands/rejection.js';
 import {
   checkDefinitionsOf,
   fireTimer,
@@ -78,7 +79,7 @@ export class MachineTimers {
     if (row?.serial !== serial) return undefined;
     const park: DueTimer['park'] = (cause, { id, meta }) => {
       const withKey = { ...meta, parkedTimer: row.timerKey };
-      const { offset } = transactions.append((tx) => parkTimer(tx, row, storedMessage(cause)), withKey, id);
+      const { offset } = transactions.append((tx) => parkTimer(tx, row, parkedText(tx, cause, error)), withKey, id);
       settings.onError(parkedError(row, cause));
       return offset;
     };
@@ -112,4 +113,13 @@ export class MachineTimers {
   #first(time: number): TimerRow | undefined {
     return this.#parts.timerQueue.due(time, 1)[0];
   }
+}
+
+/**
+ * The error that a parked timer stores. It is part of the state hash, and another version of memoir, of a library or of
+ * Node can reword a message. So a machine stores the text of the entry, or else a sentence that must never change.
+ */
+function parkedText(tx: OpenTransaction, cause: unknown, ofEntry: string | undefined): string {
+  if (tx.rulesVersion < 3) return storedMessage(cause);
+  return ofEntry ?? `the timer has failed with the code ${rejectionReason(cause).code}`;
 }

@@ -41,7 +41,7 @@ describe('a state machine', () => {
     expect([timesIn(leader.store.now()), listTimers(leader.store.now())]).toMatchObject([
       { again: 1 },
       [
-        { key: 'failing', parked: { error: 'a bug' } },
+        { key: 'failing', parked: { error: 'the timer has failed with the code CommandFailed' } },
         { key: 'again', at: 31 },
       ],
     ]);
