@@ -1,11 +1,13 @@
 import {
   addsExpiry,
+  currentIn,
   isSameRelease,
   releaseToJson,
   type DescribedRelease,
   type ListedRelease,
 } from '../codecs/schema-history/listed-release.js';
 import { ReleaseOrder } from '../features/release-order/release-order.js';
+import { lackedEffects, StrandedWork } from '../store/planning/waiting-work.js';
 import type { Catalog, ReleaseRecords } from './catalog.js';
 import { RecordedReleases, remarkText } from '../codecs/schema-history/release-records.js';
 
@@ -55,8 +57,10 @@ export class ReleaseList {
     const record = this.#startRecord(options.wake);
     const { listed, own } = this.order;
     const isUnlisted = !listed.some((one) => isSameRelease(one, own));
-    if (record !== undefined && isUnlisted)
+    if (record !== undefined && isUnlisted) {
       await checkNew(new RecordedReleases(new Map(this.#texts).set(this.#next, record)));
+      new StrandedWork({ drop: own.drop ?? [], releases: undefined }, lackedEffects(own, currentIn(listed))).refuse();
+    }
     await this.#add(async () => {
       const text = this.#startRecord(options.wake);
       // The stores are marked before the record is added, so that the next start repeats this after a crash.

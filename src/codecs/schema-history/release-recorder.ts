@@ -53,6 +53,8 @@ export interface Definitions extends StoreSchema {
   readonly handlers?: readonly (readonly [effect: string, event: string])[] | undefined;
   /** The handlers that the preceding release marks its events for. A new release takes over those that it lacks. */
   readonly awaited?: readonly Handler[];
+  /** True for the command line, which writes without the effects of the program, but must not end them. */
+  readonly keepsEffects?: boolean;
   /** For the writer's note, not for the history: the projections, and the names in `repeats` with `COMMANDS_NOTE`. */
   readonly projections?: readonly FoldingProjection[];
   readonly repeats?: readonly string[] | undefined;

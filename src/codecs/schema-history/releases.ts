@@ -233,7 +233,9 @@ export class Releases {
   #withAwaited(): Definitions {
     const { history, newest } = this.#found;
     const last = newest?.record?.release ?? -1;
-    const awaited = last < 0 || this.own.nodeRelease !== undefined ? [] : awaitedBy(history, last);
+    if (last < 0 || this.own.nodeRelease !== undefined) return this.own;
+    const kept = this.own.keepsEffects === true ? history.releases[last]?.handlers : undefined;
+    const awaited = [...awaitedBy(history, last), ...(kept ?? [])];
     return awaited.length === 0 ? this.own : { ...this.own, awaited };
   }
 

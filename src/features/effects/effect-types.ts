@@ -50,8 +50,8 @@ export interface EffectOptions<E extends Events> {
   /**
    * The name of the effect, unique in the store. Do not change it: pending deliveries and their keys contain it.
    *
-   * If you rename an effect while it has deliveries, `openStore` fails with the reason `WorkStranded`. Keep the effect
-   * with the old name until those deliveries are done.
+   * If you rename an effect, `openStore` fails with the reason `WorkStranded`. Keep the effect with the old name until
+   * its deliveries are done, and then list them in the store's option `drop`, as `deliveries:<old name>`.
    */
   readonly name: string;
   /** The event types to handle, as in the `events` of the store. */

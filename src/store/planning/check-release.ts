@@ -16,12 +16,13 @@ import type { ReadableLog } from '../../log/byte-log.js';
 import { checkRefold } from '../../projections/building/retired-events.js';
 import type { FullParts } from '../full-parts.js';
 import type { FullSettings } from '../full-settings.js';
-import { StrandedWork, waitingWork, workStateOf, type WorkState } from './waiting-work.js';
+import { lackedEffects, StrandedWork, waitingWork, workStateOf, type WorkState } from './waiting-work.js';
 
 /** Checks a release against a recovered log. @throws (rejects) `SchemaIncompatible` */
 export async function checkNewRelease(parts: FullParts, log: ReadableLog): Promise<void> {
   const { settings, metadata } = parts;
-  if (log.head === 0) return;
+  const stranded = new StrandedWork(settings, effectsEndedBy(settings));
+  if (log.head === 0) return stranded.refuse();
   const written = isNew(settings) ? await newestStoredSchema(log) : undefined;
   if (written !== undefined) {
     const { search, finish } = nameCheck(settings, written, pendingUpgrades(parts));
@@ -31,9 +32,8 @@ export async function checkNewRelease(parts: FullParts, log: ReadableLog): Promi
   if (!mustAccount(settings)) return;
   // The schema history records neither `keepRows`, `repeats` nor commands, so a known release can differ in them.
   for (const one of settings.projections) if (!one.keepRows) checkRefold(one, settings, metadata.sequences);
-  if (written === undefined && hasSeenRepeats(settings.releases!) !== false) return;
-  const stranded = new StrandedWork(settings);
-  await forEachInSlices(waitingWork(workStateOf(parts), settings), stranded.add);
+  if (written !== undefined || hasSeenRepeats(settings.releases!) === false)
+    await forEachInSlices(waitingWork(workStateOf(parts), settings), stranded.add);
   stranded.refuse();
 }
 
@@ -53,7 +53,7 @@ export function checkReleaseOfSnapshot(
   if (!isNew(settings)) return;
   for (const _ of checkNamesIn(snapshot, settings, upgrades));
   if (!mustAccount(settings)) return;
-  const stranded = new StrandedWork(settings);
+  const stranded = new StrandedWork(settings, effectsEndedBy(settings));
   for (const work of waitingWork(state, settings)) stranded.add(work);
   stranded.refuse();
 }
@@ -112,6 +112,13 @@ export function comparisonOf(settings: FullSettings, written: StoreSchema) {
   const { found } = settings.releases!;
   const previous = settings.releaseOrder?.previousIn(found) ?? { schema: written, history: found.history };
   return { mapping: SchemaMapping.of(previous.schema, currentSchema(settings)), stored: previous.history };
+}
+
+/** The last writer's effects that a new release lacks. A set of stores checks that once, before it lists the release. */
+function effectsEndedBy(settings: FullSettings): readonly string[] {
+  if (!settings.checksRelease || settings.releaseOrder !== undefined || !isNew(settings)) return [];
+  const { own, found } = settings.releases!;
+  return lackedEffects(own, found.history.releases[found.newest?.record?.release ?? -1]);
 }
 
 function isNew({ releases }: FullSettings): boolean {

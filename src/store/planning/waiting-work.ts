@@ -1,9 +1,11 @@
 // A new release must be able to do the deliveries and timers that are waiting. If it cannot, its `drop` has to name
 // them, as `deliveries:<effect>` or `timers:<event type or command>`, and they are deleted when it has opened the log.
+// It must also name each effect that it ends, because a hotfix of an older release can lack an effect by mistake.
 
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { idOfKeptType } from '../../codecs/evolution/event-rows.js';
 import { workNamesIn } from '../../codecs/schema-history/drop-names.js';
+import type { Definitions } from '../../codecs/schema-history/release-recorder.js';
 import { findIdentity, nameOfId } from '../../codecs/schema-history/schema-history.js';
 import { DELIVERIES_TABLE, systemTableOf, systemTableOfRow, TIMERS_TABLE } from '../../codecs/schema/table-roles.js';
 import { withUnknownFields } from '../../codecs/values/unknown-fields.js';
@@ -121,16 +123,30 @@ function obstacleOf({ check }: Work): string | undefined {
   }
 }
 
+/**
+ * The effects of the previous release that a new one lacks. After a rollback, the previous release lacks the effects of
+ * the newer release, and so may its successor: both mark their events for those effects.
+ */
+export function lackedEffects(own: Definitions, previous: Pick<Definitions, 'handlers'> | undefined): string[] {
+  const effects = new Set(previous?.handlers?.map(([effect]) => effect));
+  for (const [effect] of own.handlers ?? []) effects.delete(effect);
+  return [...effects];
+}
+
 /** Collects the work that a release can neither do nor drop. */
 export class StrandedWork {
   readonly #settings: Pick<FullSettings, 'drop' | 'releases'>;
   readonly #dropped: readonly string[];
   readonly #names = new Set<string>();
   readonly #byCause = new Map<string, { readonly first: Work; readonly cause: string; count: number }>();
+  readonly #effects: readonly string[];
 
-  constructor(settings: Pick<FullSettings, 'drop' | 'releases'>) {
+  /** @param lacked the result of `lackedEffects`, if the release is new */
+  constructor(settings: Pick<FullSettings, 'drop' | 'releases'>, lacked: readonly string[] = []) {
     this.#settings = settings;
     this.#dropped = workNamesIn(settings.drop);
+    this.#effects = lacked.filter((effect) => !this.#dropped.includes(`deliveries:${effect}`));
+    for (const effect of this.#effects) this.#names.add(`deliveries:${effect}`);
   }
 
   readonly add = (work: Work): void => {
@@ -153,12 +169,16 @@ export class StrandedWork {
 
   /** @throws `SchemaIncompatible` if there is any */
   refuse(): void {
-    const { problems: reasons } = this;
+    const lacked = this.#effects.map((name) => `this release lacks the effect ${name}, which would miss its events`);
+    const reasons = [...lacked, ...this.problems];
     if (reasons.length === 0) return;
     const { drop } = this.#settings;
-    const message =
-      `${reasons.join('; ')}. Keep what this work needs in the release, or let the previous release finish it. To ` +
-      `delete it, pass ${optionText('drop', drop === 'all' ? [] : drop, [...this.#names])}`;
+    const advice =
+      lacked.length > 0
+        ? 'Keep these definitions in the release. To end an effect, and delete any waiting work'
+        : 'Keep what this work needs in the release, or let the previous release finish it. To delete it';
+    const option = optionText('drop', drop === 'all' ? [] : drop, [...this.#names]);
+    const message = `${reasons.join('; ')}. ${advice}, pass ${option}`;
     throw new MemoirError('SchemaIncompatible', message, { reason: 'WorkStranded', reasons });
   }
 

@@ -77,6 +77,18 @@ async function afterRename(set: ReturnType<typeof inFolders>) {
   return set;
 }
 
+it('plans a hotfix that lacks an effect as a problem, and a rollback as none', async () => {
+  const { data, deploy } = inFolders();
+  const older = { ...first, events, commands: { idle: commandOn(first.tables)(z.null(), () => {}) } };
+  await deploy(older, ['a'], addAda);
+  await deploy({ ...older, effects: [mails()] });
+  const plan = async (release: object) => (await memoir('plan', ...data, '--json', ...definitions(release))).out;
+  const hotfix = { ...older, tables: { ...first.tables, flags: rowsWith() } };
+  expect(await plan(hotfix)).toContain('this release lacks the effect mails');
+  for (const release of [older, { ...hotfix, drop: ['deliveries:mails'] }])
+    expect(await plan(release)).toContain('"problems":[]');
+});
+
 describe.each(KINDS)('a sleeping store in %s', (_, newSet) => {
   it('is read with its missed releases applied, or as stored if no definitions are given', async () => {
     const { data } = await afterRename(newSet());

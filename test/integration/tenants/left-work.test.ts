@@ -284,6 +284,20 @@ it('does not start a release that lacks the function in `repeats` of a waiting t
   await deploy({ tables, events, drop: ['timers:Due'] }, ['a']);
 });
 
+describe.each(kinds)('a hotfix in %s that lacks the effect of the current release', (_kind, newLogs) => {
+  const hotfix = { tables: { ...tables, flags: rowsWith() }, events };
+
+  it('does not start, unless it is a script or drops the deliveries', async () => {
+    const { deploy } = deployer(newLogs());
+    await deploy({ tables, events }, ['a', 'asleep'], pay);
+    await deploy(mailing().release, ['a']);
+    await expect(deploy(hotfix)).rejects.toThrow('drop: ["deliveries:emails"]');
+    await deploy({ ...hotfix, wake: false }, ['a']);
+    await deploy({ ...hotfix, drop: ['deliveries:emails'] });
+    await deploy({ tables: { ...hotfix.tables, more: rowsWith() }, events }, ['a', 'asleep'], pay);
+  });
+});
+
 describe.each(kinds)('a closed store in %s with deliveries of an effect that is gone', (_kind, newLogs) => {
   const failing = effects({ name: 'emails', events, on: { Paid: () => Promise.reject(new Error('down')) } });
   const first = { tables, events, effects: [failing], onError: () => undefined };

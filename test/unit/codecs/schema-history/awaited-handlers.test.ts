@@ -55,7 +55,7 @@ describe('a hotfix that lacks the effect of a rolled-back release', () => {
     const { run, order, shipped, shipping } = await afterRollback();
     await order(release('hotfix'), 'hotfix');
     await run(release('fixed', shipping), idle);
-    await order(release('removed'), 'removed');
+    await order(release('removed', { drop: ['deliveries:shipping'] }), 'removed');
     await run(release('returned', shipping), idle);
     expect(shipped).toEqual(['rollback', 'hotfix']);
   });

@@ -7,6 +7,9 @@ import { fileLog } from '../../../../src/entries/log-file.js';
 import { events, mailsTo, tables } from '../../../support/effects/mail-effects.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { copyFolder } from '../../../support/logs/copy-folder.js';
+import { openAsRollbacks } from '../../../support/stores/omissions.js';
+
+openAsRollbacks();
 
 function withEffects(names: readonly string[]) {
   const sent: string[] = [];

@@ -91,10 +91,13 @@ export function nextProgram(previous: Program, planned: readonly Planned[]) {
 
 const handledIn = (program: Program) => ownersIn(program, 'event').filter(({ tag }) => program.handled.includes(tag));
 
+/** True if the program has removed all event types that its effect has handled. */
+const endsEffect = (program: Program) => program.handled.length > 0 && handledIn(program).length === 0;
+
 /** Equal for programs that count as one release. */
 export function linesOf(program: Program): string[] {
   const upgrades = program.upgrades.map(({ name, source }) => `${name} of ${source.name}`);
-  const handlers = handledIn(program).map(({ name }) => name);
+  const handlers = endsEffect(program) ? ['dropped'] : handledIn(program).map(({ name }) => name);
   const lists = Object.entries({ drop: dropListOf(program.root), upgrades, handlers: handlers.toSorted() });
   return [...program.root.fields.map(describe).toSorted(), ...lists.map(([name, all]) => `${name} [${all.join()}]`)];
 }
@@ -143,7 +146,8 @@ export function programOptions(program: Program, deliver: (event: Event, context
   const options = definitions.getOrInsertComputed(program, () => definitionsOf(program));
   const handlers = handledIn(program).map(({ name }) => [name, deliver]);
   const effect = { name: 'mails', events: options.events, on: Object.fromEntries(handlers) };
-  return { ...options, effects: handlers.length > 0 ? [effects(effect as never)] : [] };
+  if (handlers.length > 0) return { ...options, effects: [effects(effect as never)] };
+  return { ...options, effects: [], drop: [...options.drop, ...(endsEffect(program) ? ['deliveries:mails'] : [])] };
 }
 
 export async function finishDeliveries(store: Store, program: Program): Promise<void> {

@@ -68,6 +68,15 @@ it('refuses a release that lacks the handler of a due delivery, until that is ma
   await deploy(next);
 });
 
+it('refuses a new release that lacks an effect, unless it drops the deliveries, but accepts a rollback', async () => {
+  const { deploy } = deployingCluster();
+  const mailing = { ...first, environment: 'test', effects: [effects({ name: 'emails', events, on: { Ended() {} } })] };
+  const hotfix = { ...first, events: { ...events, Added: Trial } };
+  for (const release of [first, mailing, first, mailing]) await (await deploy(release)).run('cancel', null);
+  await expect(deploy(hotfix)).rejects.toThrow('lacks the effect emails');
+  await deploy({ ...hotfix, drop: ['deliveries:emails'] });
+});
+
 it('deletes the timers that a release names in `drop`', async () => {
   const deploy = await clusterWithTimer();
   expect(await timers(await deploy(second({ repeats: {}, drop: ['timers:Ended'] })))).toBe(0);
