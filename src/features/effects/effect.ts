@@ -37,10 +37,10 @@ const RETRY_OPTIONS = ['times', 'firstMs', 'maxMs', 'when'];
  * pending. If you remove an effect from your program, and add it again in a later deploy, the effect never gets the
  * events that were emitted in between.
  *
- * `openStore` refuses a new release that renames or removes an effect, or removes a handler that has waiting deliveries,
- * unless the store's option `drop` lists `deliveries:<effect>`. Where the store opens anyway, as after a rollback, the
- * deliveries of a missing effect stay due until you `skip` them or define that name again, and those of a missing
- * handler are parked.
+ * `openStore` refuses a new release that renames or removes an effect, or removes a handler that has waiting
+ * deliveries, unless the store's option `drop` lists `deliveries:<effect>`. Where the store opens anyway, as after a
+ * rollback, the deliveries of a missing effect stay due until you `skip` them or define that name again, and those of a
+ * missing handler are parked.
  *
  * memoir only awaits a handler's result. If that is a function, an Observable, a generator or a `Left`, the attempt
  * fails with `ResultRefused`. Wrap such a handler in `effectTask` from `memoir/fp`, which runs its result.

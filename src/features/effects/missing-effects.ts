@@ -1,5 +1,5 @@
-// Deliveries are stored under the name of their effect. A new release that lacks it must drop them, but an older release
-// can add more afterwards. Those that a newer release handles are not reported here: they wait for it.
+// Deliveries are stored under the name of their effect. A new release that lacks it must drop them, but an older
+// release can add more afterwards. Those that a newer release handles are not reported here: they wait for it.
 
 import type { Observable } from 'rxjs';
 

@@ -133,8 +133,8 @@ export function unschedule<E extends Events>(tx: Scheduler<E>, key: string): voi
 /**
  * Unparks a timer, and keeps its old due time. Does nothing if no parked timer has the key.
  *
- * A parked timer does not fire, does not repeat, and blocks no other timer. It keeps the message in `parked.error`. On a
- * machine of `createFsm`, that text may have only the error's code, and `onError` gets the cause.
+ * A parked timer does not fire, does not repeat, and blocks no other timer. It keeps the message in `parked.error`. On
+ * a machine of `createFsm`, that text may have only the error's code, and `onError` gets the cause.
  *
  * @throws `OptionInvalid`, `TransactionEnded`
  *

@@ -114,7 +114,7 @@ export function comparisonOf(settings: FullSettings, written: StoreSchema) {
   return { mapping: SchemaMapping.of(previous.schema, currentSchema(settings)), stored: previous.history };
 }
 
-/** The last writer's effects that a new release lacks. A set of stores checks that once, before it lists the release. */
+/** The last writer's effects that a new release lacks. A set of stores checks that before it lists the release. */
 function effectsEndedBy(settings: FullSettings): readonly string[] {
   if (!settings.checksRelease || settings.releaseOrder !== undefined || !isNew(settings)) return [];
   const { own, found } = settings.releases!;

@@ -188,7 +188,7 @@ describe.each(kinds)('a script on stores in %s', (_kind, newLogs) => {
     const { deploy, start } = deployer(newLogs());
     const { sent, release } = mailing();
     await deploy(release);
-    await deploy({ tables: { ...tables, tags: rowsWith() }, events });
+    await deploy({ tables: { ...tables, tags: rowsWith() }, events, drop: ['deliveries:emails'] });
     await deploy({ ...release, ...ago(2) }, ['a'], dueInAnHour);
     await deploy({ tables, events, wake: false }, ['a'], () => sleep(400));
     await start(release);
@@ -301,14 +301,15 @@ describe.each(kinds)('a hotfix in %s that lacks the effect of the current releas
 describe.each(kinds)('a closed store in %s with deliveries of an effect that is gone', (_kind, newLogs) => {
   const failing = effects({ name: 'emails', events, on: { Paid: () => Promise.reject(new Error('down')) } });
   const first = { tables, events, effects: [failing], onError: () => undefined };
-  const removed = { tables, events, onError: () => undefined };
+  const lacking = { tables, events, onError: () => undefined };
+  const removed = { ...lacking, drop: ['deliveries:emails'] };
 
   it('refuses a new release, until that drops them', async () => {
     const { deploy } = deployer(newLogs());
     await deploy(first, ['a'], pay);
     const message = expect.stringContaining('this release does not start');
-    await expect(deploy(removed)).rejects.toMatchObject({ reason: 'WorkStranded', message });
-    await deploy({ ...removed, drop: ['deliveries:emails'] }, ['a']);
+    await expect(deploy(lacking)).rejects.toMatchObject({ reason: 'WorkStranded', message });
+    await deploy(removed, ['a']);
     expect(await deploy(first, ['a'], (store) => store.effects.due())).toEqual([[]]);
   });
 
@@ -321,8 +322,9 @@ describe.each(kinds)('a closed store in %s with deliveries of an effect that is 
       write((tx) => tx['tasks']!.insert({ id: 't1' })),
     );
     await deploy(removed, ['a']);
+    await deploy(lacking, ['a']);
     await deploy(first, ['a'], pay);
-    await deploy(removed, ['a']);
+    await deploy(lacking, ['a']);
     await start(release);
     await until(() => expect(sent).toEqual(['Paid a']));
   });
@@ -337,9 +339,10 @@ describe.each(kinds)('a closed store in %s with deliveries of an effect that is 
       write((tx) => tx['tasks']!.insert({ id: 't1' })),
     );
     await deploy({ ...removed, ...ago(2) }, ['a']);
+    await deploy({ ...lacking, ...ago(2) }, ['a']);
     await deploy({ ...first, ...ago(2) }, ['a'], pay);
-    await deploy({ ...removed, ...ago(2) }, ['a']);
-    const later = await start({ ...removed, ...ago(1), onError: (error: unknown) => void errors.push(error) });
+    await deploy({ ...lacking, ...ago(2) }, ['a']);
+    const later = await start({ ...lacking, ...ago(1), onError: (error: unknown) => void errors.push(error) });
     await until(() => expect(errors).toMatchObject([{ reason: 'EffectMissing' }]));
     await later.close();
     const corrected = effects({ name: 'emails', events, on: { Paid: ({ type }) => void sent.push(type) } });

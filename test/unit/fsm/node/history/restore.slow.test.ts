@@ -220,6 +220,7 @@ describe('a single store', () => {
     const later = {
       environment,
       events,
+      drop: ['deliveries:mail'],
       migrate: { jobs: { 2: ({ id, old }: { id: string; old: string }) => job(old === '' ? old : id) } },
     };
     await (await openStore({ tables: v1.tables, ...later, log, onError: () => undefined })).close();
