@@ -71,7 +71,7 @@ describe('the timers of a state machine', () => {
 
   it('keep an overdue run, and are not postponed, under the rules of 0.14', async () => {
     const { leader, follower, propose, set } = cluster({ soon: (after) => after.getTime() + 7 });
-    for (const data of [...leader.setupEntries({ at: 1 })]) propose(markCommand(data, 2));
+    for (const data of leader.setupEntries({ at: 1 })) propose(markCommand(data, 2));
     set('a', 10, 'soon');
     expect(set('a', 11, 'soon')).toBe('rejected');
     propose(leader.encode('remind', { text: 'a', at: 50, repeat: 'soon' }, { at: 20 }));

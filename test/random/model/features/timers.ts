@@ -5,7 +5,6 @@ import { getTimer, listTimers, MemoirError, retryTimer, schedule, unschedule } f
 import { expectMatch, expectTrue } from '../harness/match.js';
 import { feature } from '../harness/feature.js';
 import { sortBy, type Draft, type ModelTimer, type ModelTimers } from '../harness/model.js';
-import { Refusal } from '../harness/outcome.js';
 import { statement, step } from '../harness/part.js';
 import type { Tx } from '../harness/store-types.js';
 import { MINUTE } from '../harness/world.js';
@@ -179,9 +178,7 @@ export const timers = feature({
             ...timer,
             isParked: parked !== undefined,
           })),
-          inOrder((model.entries[offset] ?? model.last).timers).map(
-            ({ order: _order, scheduledAt: _at, ...timer }) => timer,
-          ),
+          inOrder((model.entries[offset] ?? model.last).timers).map(({ order: _order, ...timer }) => timer),
         );
       },
       expectsError: (error) => error instanceof MemoirError && error.reason === 'TimerParked',

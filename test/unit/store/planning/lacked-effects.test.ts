@@ -100,12 +100,12 @@ it('accepts a release that removes only a handler', async () => {
 });
 
 it('checks a release that starts from a snapshot, but not a fork', async () => {
-  using older = createStore(release('first', mailing().mails) as never) as unknown as Store;
+  await using older = createStore(release('first', mailing().mails) as never) as unknown as Store;
   await emit('Ordered', { id: 'a' })(older);
   await older.effects.idle();
   const next = release('next', { snapshot: await readSnapshot(await older.snapshot().toBytes()) });
   expect(() => createStore(next as never)).toThrow('lacks the effect mails');
   await expect(releaseFolder().run(next)).rejects.toMatchObject(refusal);
-  createStore({ ...next, ...dropping } as never).close();
-  (await older.fork(release('next', { effects: [] }) as never)).close();
+  createStore({ ...next, ...dropping }).close();
+  (await older.fork(release('next', { effects: [] }))).close();
 });
