@@ -24,7 +24,7 @@ export type Fields = readonly (readonly [name: string, value: Shown])[];
 
 /** The tables and queries that there are. */
 export interface Schema {
-  /** Changes with the tables and indexes. */
+  /** Changes with the tables, their fields and indexes, the event types, and the queries. */
   readonly schemaId: string;
   readonly title: string;
   readonly canUndo: boolean;
@@ -297,5 +297,6 @@ export interface Answers {
   readonly sql: SqlAnswer;
   readonly series: SeriesAnswer;
   readonly activity: ActivityAnswer;
-  readonly undo: { readonly offset: number };
+  /** With `isRepeated`, an earlier request has written the batch at `offset`. */
+  readonly undo: { readonly offset: number; readonly isRepeated?: true };
 }

@@ -1,15 +1,16 @@
 import { createHash } from 'node:crypto';
 
-import { MemoirError, systemTable } from '../../../core/facade.js';
+import { MemoirError, schemaText, systemTable } from '../../../core/facade.js';
 import { internalsOf, PAST, SETUP, timeOf, type StoreStats } from '../../../store/facade.js';
 import type { TableInfo } from '../answers.js';
-import { boundsOf, offsetAsked, type Answer } from '../inspected.js';
+import { boundsOf, offsetAsked, type Answer, type Inspected } from '../inspected.js';
 import { RequestProblem } from '../request-parameters.js';
 import { batchAt, boundaryOf, readAt, sizesIn, tableIn, type Moment, type Source } from '../source.js';
 import { batchLine } from './batches.js';
 
 /** The tables with their keys and indexes, and the queries. */
-export const schemaAnswer: Answer<'schema'> = async ({ source, title, canUndo, queries, sql }) => {
+export const schemaAnswer: Answer<'schema'> = async (inspected) => {
+  const { source, title, canUndo, queries, sql } = inspected;
   const { tables } = source.stats();
   const projections = internalsOf(source)[SETUP]?.().projections?.() ?? [];
   const described = Object.entries(tables).map(async ([name, { indexes }]) => {
@@ -24,7 +25,7 @@ export const schemaAnswer: Answer<'schema'> = async ({ source, title, canUndo, q
     canUndo,
     hasSql: sql !== undefined,
     queries: [...queries.keys()],
-    schemaId: schemaId(tables),
+    schemaId: schemaId(inspected, tables),
     tables: await Promise.all(described),
   };
 };
@@ -64,17 +65,20 @@ export const momentAnswer: Answer<'moment'> = async (inspected, parameters) => {
     ...boundsOf(source),
     offset,
     ...(time !== undefined && { batchesAtTime: offset - (await offsetAt(source, time - 1)) }),
-    schemaId: schemaId(tables),
+    schemaId: schemaId(inspected, tables),
     ...(offset >= source.retainedFrom && { batch: batchLine(await batchAt(source, offset)) }),
     sizes,
     hidden: internalsOf(source)[PAST]?.().newerNames?.() ?? [],
   };
 };
 
-/** A hash of all table and index names, by which an open page notices that some were added or dropped. */
-function schemaId(tables: StoreStats['tables']): string {
+/** A hash of the definitions, by which an open page notices a deploy. All processes of a release have the same hash. */
+function schemaId({ source, queries }: Inspected, tables: StoreStats['tables']): string {
   const names = Object.entries(tables).map(([name, { indexes }]) => [name, ...Object.keys(indexes)]);
-  return createHash('sha256').update(JSON.stringify(names)).digest('base64url');
+  // A user's wrapper of a store has no schema.
+  const schema = internalsOf(source)[SETUP]?.().schema;
+  const definitions = [names, schema && schemaText(schema), [...queries].map(String)];
+  return createHash('sha256').update(JSON.stringify(definitions)).digest('base64url');
 }
 
 /** The offset of the last batch until a time; if that is no longer readable, the oldest state. */

@@ -9,6 +9,9 @@ const RETRY_MS = 2000;
 /** The time after which the page says that it is loading, in ms. On a stalled network, no error comes for minutes. */
 const SLOW_MS = 500;
 
+/** The same for a refresh. It is longer, so that a table which takes a while to search does not flicker. */
+const SLOW_REFRESH_MS = 2000;
+
 /** The loaders whose tasks are slow. */
 const slow = new Set<Newest>();
 
@@ -47,6 +50,11 @@ function rethrow(error: unknown): never {
   throw error instanceof TypeError ? new NoAnswer() : error;
 }
 
+/** Hides the content of each part that waits for an answer, until the answer is there. */
+export function hideOldAnswers(): void {
+  for (const element of document.querySelectorAll('.waiting')) element.classList.add('invalid');
+}
+
 /** It should end early once `isStale` returns true. */
 type Task = (isStale: () => boolean) => Promise<void>;
 
@@ -62,14 +70,18 @@ export class Newest {
   /** Set until the user has what they have asked for. */
   #slowness: ReturnType<typeof setTimeout> | undefined;
   readonly #onError: (error: unknown) => void;
+  readonly #element: HTMLElement | undefined;
 
-  constructor(onError: (error: unknown) => void) {
+  /** @param element shows the answers, and is dimmed while a task is slow */
+  constructor(onError: (error: unknown) => void, element?: HTMLElement) {
     this.#onError = onError;
+    this.#element = element;
   }
 
   /** For what the user has asked for. It makes the running task stale. */
   run(task: Task): void {
     this.#next = task;
+    this.#element?.classList.add('waiting');
     this.#slowness ??= setTimeout(() => this.#showSlow(true), SLOW_MS);
     if (!this.#isRunning) void this.#runAll();
   }
@@ -94,14 +106,19 @@ export class Newest {
       const isRefresh = task === this.#refresh;
       if (isRefresh) this.#refresh = undefined;
       else this.#next = undefined;
+      const slowness = isRefresh ? setTimeout(() => this.#showSlow(true), SLOW_REFRESH_MS) : undefined;
       await this.#attempt(task, isStale);
+      clearTimeout(slowness);
       if (isRefresh && isStale()) this.#refresh ??= task;
-      if (!isStale()) this.#endSlowness();
+      this.endWait();
     }
     this.#isRunning = false;
   }
 
-  #endSlowness(): void {
+  /** Says that the running task has replaced the old answer. A search calls it when it shows a partial result. */
+  endWait(): void {
+    if (this.#next !== undefined) return;
+    this.#element?.classList.remove('waiting', 'invalid');
     clearTimeout(this.#slowness);
     this.#slowness = undefined;
     if (slow.has(this)) this.#showSlow(false);
@@ -110,6 +127,7 @@ export class Newest {
   #showSlow(isSlow: boolean): void {
     if (isSlow) slow.add(this);
     else slow.delete(this);
+    this.#element?.classList.toggle('slow', isSlow);
     document.body.classList.toggle('loading', slow.size > 0);
   }
 

@@ -38,7 +38,7 @@ export function isInUse(node: Node): boolean {
   return node.contains(document.activeElement) || hasSelectedText(node);
 }
 
-export function hasSelectedText(node: Node): boolean {
+function hasSelectedText(node: Node): boolean {
   const selection = getSelection();
   return selection?.type === 'Range' && selection.containsNode(node, true);
 }

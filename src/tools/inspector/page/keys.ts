@@ -9,7 +9,7 @@ const KEYS: readonly (readonly [string, string])[] = [
   ['Space', 'play or pause'],
   ['/', 'filter, or write SQL'],
   ['↑ ↓ Enter', 'choose a row, open it'],
-  ['Esc', 'close the row or batch'],
+  ['Esc', 'close the row or batch, then leave the list'],
 ];
 
 /** Handles the keys that work anywhere on the page. */
@@ -22,7 +22,11 @@ export function listenToKeys(screen: Screen, bar: TimeBar, view: () => Part | un
     ' ': () => bar.togglePlay(),
     '/': () => (view() as { focusFilter?(): void } | undefined)?.focusFilter?.(),
     '?': showKeys,
-    Escape: () => screen.go({ row: '', batch: undefined }),
+    Escape: ({ target }) => {
+      // A list stands still while one of its rows has the focus.
+      if (screen.place.row === '' && screen.place.batch === undefined) (target as HTMLElement).blur();
+      else screen.go({ row: '', batch: undefined });
+    },
   };
   addEventListener('keydown', (event) => {
     const { key, target, ctrlKey, metaKey, altKey } = event;

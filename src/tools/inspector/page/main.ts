@@ -1,7 +1,7 @@
 import type { Bounds, Schema } from '../answers.js';
 import { ActivityView } from './screens/activity-view.js';
 import { BatchPanel } from './screens/batch-panel.js';
-import { ask, messageOf, Newest, NoAnswer } from './client.js';
+import { ask, hideOldAnswers, messageOf, Newest, NoAnswer } from './client.js';
 import { h } from './dom.js';
 import { draw } from './draw.js';
 import { showKeys, listenToKeys } from './keys.js';
@@ -13,6 +13,7 @@ import { RowPanel } from './screens/row-panel.js';
 import type { Part, Screen } from './screen.js';
 import { SqlView } from './screens/sql-view.js';
 import { TableView } from './screens/table-view.js';
+import { closeText } from './screens/text-dialog.js';
 import { TimeBar } from './screens/time-bar.js';
 import { textNodes } from './values.js';
 
@@ -33,10 +34,11 @@ class Page implements Screen {
   readonly #outdated = h('p', { className: 'outdated', role: 'alert', hidden: true });
   readonly #bar: TimeBar;
   readonly #body = h('main');
+  readonly #header = h('header', { className: 'top' });
   readonly #moments = new Newest((error) => {
     this.#bar.showError(error);
     this.#navigation.show({ sizes: [] });
-  });
+  }, this.#header);
   #view: Part | undefined;
   #panel: Part | undefined;
   #shown = '';
@@ -56,12 +58,8 @@ class Page implements Screen {
       { type: 'button', className: 'icon help', title: 'Keys (?)', ariaLabel: 'Keys', onclick: showKeys },
       '?',
     );
-    document.body.replaceChildren(
-      h('header', { className: 'top' }, title, this.#bar.element, help, this.#outdated),
-      this.#navigation.element,
-      this.#body,
-      this.#message,
-    );
+    this.#header.append(title, this.#bar.element, help, this.#outdated);
+    document.body.replaceChildren(this.#header, this.#navigation.element, this.#body, this.#message);
     addEventListener('hashchange', () => this.#move(this.#placeInAddress()));
     listenToKeys(this, this.#bar, () => this.#view);
     this.update();
@@ -76,7 +74,7 @@ class Page implements Screen {
   }
 
   get historyId(): string {
-    return `${this.bounds.lineage} ${this.bounds.lastErasure}`;
+    return `${this.bounds.lineage} ${this.bounds.lastErasure} ${this.schema.schemaId}`;
   }
 
   get offset(): number {
@@ -122,6 +120,14 @@ class Page implements Screen {
     this.#moments.run(async () => this.#showMoment());
   }
 
+  /** Loads all parts again after `historyId` has changed. Their old content may be erased, so it does not stay. */
+  #reload(): void {
+    this.#message.hidden = true;
+    if (closeText()) this.tell('The dialog was closed, because an erasure, a restore or a deploy may have changed it.');
+    this.update();
+    hideOldAnswers();
+  }
+
   #showParts(): void {
     const { view, name, row, batch } = this.place;
     const id = JSON.stringify([view, name]);
@@ -154,11 +160,13 @@ class Page implements Screen {
     const moment = await ask('moment', { at: this.at, table: view === 'table' && name });
     this.#bar.show(moment);
     this.#showHidden(moment.hidden);
-    if (moment.schemaId !== this.schema.schemaId) {
-      this.schema = await ask('schema');
+    // During a rolling deploy, the two requests can reach different releases, so compare the second answer too.
+    const schema = moment.schemaId === this.schema.schemaId ? this.schema : await ask('schema');
+    if (schema.schemaId !== this.schema.schemaId) {
+      this.schema = schema;
       this.#navigation.build();
-      this.#navigation.update();
       this.#view?.showSchema?.();
+      this.#reload();
     }
     this.#navigation.show(moment);
   }
@@ -173,18 +181,18 @@ class Page implements Screen {
   /** Waits for new batches, and shows them. */
   async #follow(): Promise<void> {
     for (;;) {
+      const { head } = this.bounds;
       try {
-        const { head } = this.bounds;
         const bounds = await ask('news', { head });
         this.#updateBounds(bounds);
         await pause(bounds.isClosed === true ? MESSAGE_MS : UPDATE_MS);
-        // After a deploy, `memoir studio` replaces its store, and no batch need follow.
-        if (bounds.head === head) this.#moments.refresh(() => this.#showMoment().catch(() => undefined));
       } catch (error) {
         if (error instanceof NoAnswer) this.tell(`${error.message} The page tries again.`, true);
         else this.fail(error);
         await pause(MESSAGE_MS);
       }
+      // A deploy restarts the program, or makes `memoir studio` replace its store, and no batch need follow.
+      if (this.bounds.head === head) this.#moments.refresh(() => this.#showMoment().catch(() => undefined));
     }
   }
 
@@ -195,9 +203,9 @@ class Page implements Screen {
       // After a restore, the remembered offsets refer to different batches, so reset them.
       this.since = undefined;
       this.go({ at: undefined, row: '', batch: undefined });
+      this.#reload();
       this.tell('The store has been restored. This is its new state.');
-      this.update();
-    } else if (bounds.lastErasure !== known.lastErasure) this.update();
+    } else if (bounds.lastErasure !== known.lastErasure) this.#reload();
     else if (bounds.head !== known.head) {
       this.#bar.update();
       this.#moments.refresh(async () => this.#showMoment());

@@ -6,7 +6,7 @@ export interface Screen {
   readonly place: Place;
   readonly schema: Schema;
   readonly bounds: Bounds;
-  /** Changes with a restore or an erasure, after which nothing that was loaded may stay. */
+  /** Changes with a restore, an erasure or a deploy, after which nothing that was loaded may stay. */
   readonly historyId: string;
   /** The offset whose state is shown. */
   readonly offset: number;
@@ -37,7 +37,7 @@ export interface Part {
   update(): void;
   /** Called when new batches may have changed what the part shows. */
   follow?(): void;
-  /** Called when tables or indexes were added or dropped. */
+  /** Called after a deploy has changed the schema, and before `update`. */
   showSchema?(): void;
   /** Called when the part is replaced. */
   close?(): void;

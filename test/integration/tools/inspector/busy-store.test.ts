@@ -201,12 +201,10 @@ describe('while another process commits ten batches a second', () => {
     const older = (await lineOffsets(page)).at(-1)! - 50;
     await slowDown(page, 'batches');
     await click(page, 'Older batches');
-    await line(page, older).click();
-    await page.getByRole('complementary').getByText('Before').waitFor();
+    await line(page, older).scrollIntoViewIfNeeded();
     const { y } = (await line(page, older).boundingBox())!;
     await seeChange(page.locator('.batches li').first());
     expect(Math.abs((await line(page, older).boundingBox())!.y - y)).toBeLessThan(5);
-    expect(await line(page, older).locator(':focus').count()).toBe(1);
     const offsets = await lineOffsets(page);
     expect(offsets).toEqual(offsets.map((_, i) => offsets[0]! - i));
   });

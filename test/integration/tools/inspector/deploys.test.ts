@@ -1,9 +1,13 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+
 import * as t from 'io-ts';
 import { event, openStore, table, type Tables } from 'memoir';
 import { inspector } from 'memoir/inspector';
 import { fileLog } from 'memoir/log/file';
 import { chromium, type Browser, type Page } from 'playwright';
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
 import { memoirIn } from '../../../../cli/test/support/memoir.js';
 import * as tasks from '../../../../cli/test/support/task-store.js';
@@ -24,10 +28,7 @@ beforeAll(async () => {
 
 afterAll(async () => browser.close());
 
-/** Opens the log in `memoir studio`, and then deploys a release that adds a table and writes one batch. */
-async function deployWhileOpen(...options: readonly string[]): Promise<Page> {
-  const dir = testFolder();
-  await tasks.writeTasks(dir);
+async function openStudio(dir: string, ...options: readonly string[]): Promise<Page> {
   const interrupted = new AbortController();
   const url = await new Promise<string>((resolve) => {
     const ended = memoirIn({ signal: interrupted.signal, onWrite: resolve }, 'studio', dir, ...options);
@@ -39,6 +40,14 @@ async function deployWhileOpen(...options: readonly string[]): Promise<Page> {
   const page = await browser.newPage();
   onTestFinished(() => page.close());
   await page.goto(url);
+  return page;
+}
+
+/** Opens the log in `memoir studio`, and then deploys a release that adds a table and writes one batch. */
+async function deployWhileOpen(...options: readonly string[]): Promise<Page> {
+  const dir = testFolder();
+  await tasks.writeTasks(dir);
+  const page = await openStudio(dir, ...options);
   await page.getByRole('button', { name: 'Log' }).click();
   await page.locator('select[aria-label=Table]').selectOption('stock');
   await page.locator('.position', { hasText: '#3 of 3' }).waitFor();
@@ -62,6 +71,60 @@ it('says that --definitions hide a deployed table, also on another screen', asyn
   await page.getByRole('button', { name: 'Activity' }).click();
   expect(await page.locator('.outdated').isVisible()).toBe(true);
 }, 90_000);
+
+describe('a deploy that renames fields, adds one, and writes no row', () => {
+  const before = { tables: { people: table(t.strict({ id: t.string, name: t.string }), { primaryKey: 'id' }) } };
+  const people = table(t.strict({ login: t.string, fullName: t.string, city: t.string }), {
+    primaryKey: 'login',
+    fields: { login: { aliases: ['id'] }, fullName: { aliases: ['name'] }, city: { default: 'Paris' } },
+  });
+  const after = { tables: { people } };
+
+  async function openFirstRelease(dir: string) {
+    const store = await openStore({ ...before, log: fileLog({ dir }) });
+    onTestFinished(() => store.close());
+    await store.transact((tx) => tx.people.insert({ id: 'ada', name: 'Ada' }));
+    return store;
+  }
+
+  async function seeNames(page: Page, selector: string, names: readonly string[]): Promise<void> {
+    await expect.poll(() => page.locator(selector).allTextContents(), { timeout: 40_000 }).toEqual(names);
+  }
+
+  it('changes the columns and the open row in memoir studio', async () => {
+    const dir = testFolder();
+    const first = await openFirstRelease(dir);
+    const page = await openStudio(dir);
+    await page.locator('tbody tr').click();
+    await seeNames(page, 'dt', ['id', 'name']);
+    await first.close();
+    await using _second = await openStore({ ...after, log: fileLog({ dir }) });
+    await seeNames(page, 'th', ['login', 'fullName', 'city']);
+    await seeNames(page, 'dt', ['login', 'fullName', 'city']);
+  });
+
+  it('changes the columns, the open batch and the queries in a mounted inspector', async () => {
+    const dir = testFolder();
+    const first = await openFirstRelease(dir);
+    let handler = inspector(first, { allow: true });
+    const server = createServer((request, response) => handler(request, response)).listen(0, '127.0.0.1');
+    onTestFinished(() => void server.close());
+    await once(server, 'listening');
+    const page = await browser.newPage();
+    onTestFinished(() => page.close());
+    await page.goto(`http://127.0.0.1:${(server.address() as AddressInfo).port}/#batch=1`);
+    await seeNames(page, '.change .name', ['id', 'name']);
+    await page.getByLabel('Filter').fill('half typed');
+    server.closeAllConnections();
+    await first.close();
+    await using second = await openStore({ ...after, log: fileLog({ dir }) });
+    handler = inspector(second, { allow: true, queries: { size: (view) => view.people.size } });
+    await seeNames(page, 'th', ['login', 'fullName', 'city']);
+    await seeNames(page, '.change .name', ['login', 'fullName', 'city']);
+    await page.getByRole('button', { name: 'size' }).waitFor();
+    expect(await page.getByLabel('Filter').inputValue()).toBe('half typed');
+  });
+});
 
 it.each(['a folder', 'a shared log'])(
   'names what a reader of %s hides, but no name of an earlier release',

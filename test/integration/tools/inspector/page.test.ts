@@ -5,6 +5,7 @@ import { sessionTables } from 'memoir/server';
 import { chromium, type Browser, type Page, type Route } from 'playwright';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
+import { keyToText } from '../../../../src/tools/inspector/shown.js';
 import {
   createInspectedStore,
   HOSTILE,
@@ -188,12 +189,15 @@ describe('the page', () => {
     await first(303);
   });
 
-  it('keeps the focus on a row that moves', async () => {
+  it('keeps the focus on a row that moves when the user moves through time', async () => {
     const { page, store } = await open();
+    store.transact((tx) => tx.tasks.update('t0010', { title: '!' }));
+    await page.locator('.position', { hasText: '#4 of 4' }).waitFor();
+    await page.getByRole('slider').fill('3');
     await page.getByRole('button', { name: 'title' }).click();
     await page.getByRole('button', { name: 'title ↑' }).waitFor();
     await rowOf(page, 't0010').focus();
-    store.transact((tx) => tx.tasks.update('t0010', { title: '!' }));
+    await page.keyboard.press('ArrowRight');
     await page.locator('tbody tr:first-child:focus', { hasText: 't0010' }).waitFor();
   });
 
@@ -451,6 +455,20 @@ describe('Undo', () => {
     await click(page, 'Undo');
     await see(page, 'Undone by batch 4');
   });
+
+  it.each(['the same page', 'a reloaded page'])('finds its own undo after a lost response, on %s', async (where) => {
+    const { page, store } = await open({ allowUndo: true });
+    const loseResponse = (route: Route) => route.fetch().then(() => route.abort('internetdisconnected'));
+    await page.route('**/undo?*', loseResponse, { times: 1 });
+    await click(page, 'Open batch');
+    await click(page, 'Undo');
+    await see(page, 'The program does not answer.');
+    if (where === 'a reloaded page') await page.reload();
+    await click(page, 'Undo');
+    await see(page, 'Batch 3 has already been undone, by batch 4.');
+    await see(page, 'Batch #4');
+    expect(store.head).toBe(4);
+  });
 });
 
 describe('while the network is cut', () => {
@@ -498,6 +516,135 @@ describe('while the network is cut', () => {
     await page.context().setOffline(false);
     await panel.getByRole('definition').filter({ hasText: 'false' }).waitFor();
     await page.locator('nav', { hasText: '250' }).waitFor();
+  });
+});
+
+/** Holds back the requests of a kind. The result lets them go on, and later ones too. */
+async function hang(page: Page, name: string): Promise<() => void> {
+  const { promise, resolve } = Promise.withResolvers<void>();
+  await page.route(`**/${name}?*`, (route) => promise.then(() => route.continue()));
+  return resolve;
+}
+
+/** Waits until the first element for a selector is drawn with this opacity, including that of its ancestors. */
+async function seeOpacity(page: Page, selector: string, opacity: number): Promise<void> {
+  const script = `{
+    let opacity = 1;
+    for (let node = document.querySelector('${selector}'); node !== null; node = node.parentElement)
+      opacity *= getComputedStyle(node).opacity;
+    opacity;
+  }`;
+  await expect.poll(() => page.evaluate<number>(script), { timeout: 15_000 }).toBe(opacity);
+}
+
+const DIMMED = 0.35;
+
+describe('while a request hangs', () => {
+  it.each([
+    { request: 'rows', hash: 'name=tasks', content: 'tbody td' },
+    { request: 'rows', hash: 'name=tasks', content: 'footer span' },
+    { request: 'sql', hash: 'view=sql&sql=select count(*) from tasks', content: 'tbody td' },
+    { request: 'query', hash: 'view=query&name=size', content: '.result span' },
+    { request: 'batches', hash: 'view=log', content: '.batches li' },
+    { request: 'row', hash: `row=${keyToText('t0001')} tasks`, content: 'aside dd' },
+    { request: 'batch', hash: 'batch=3', content: '.changes li' },
+    { request: 'moment', hash: 'name=tasks', content: '.line time' },
+    { request: 'moment', hash: 'name=tasks', content: 'nav small' },
+  ])('the old answer to $request is dimmed: $content', async ({ request, hash, content }) => {
+    const sql = sqlOn(describeSchema({ tables }));
+    const { page } = await open({ sql, queries: { size: (view) => view.tasks.size } });
+    await goTo(page, hash);
+    await page.reload();
+    await page.locator(content).first().waitFor();
+    const release = await hang(page, request);
+    await goTo(page, `${hash.replace('batch=3', 'batch=2')}&at=2`);
+    await seeOpacity(page, content, DIMMED);
+    await seeOpacity(page, '.position', 1);
+    release();
+    await seeOpacity(page, content, 1);
+  });
+
+  it('the rows are also dimmed if a new batch has changed the offset', async () => {
+    const { page, store } = await open();
+    const release = await hang(page, 'rows');
+    store.transact((tx) => tx.tasks.delete('t0000'));
+    await seeOpacity(page, 'tbody td', DIMMED);
+    await seeOpacity(page, '.line time', 1);
+    release();
+    await seeOpacity(page, 'tbody td', 1);
+  });
+
+  it('the rows that a search has found so far are not dimmed', async () => {
+    const { page } = await open();
+    const found = { rows: [{ key: 'a', fields: [['id', 'found']] }], size: 249, searched: 10, next: 'rest' };
+    const first = Promise.withResolvers<Route>();
+    await page.route('**/rows?*', first.resolve);
+    await goTo(page, 'where=found');
+    await seeOpacity(page, 'tbody td', DIMMED);
+    await (await first.promise).fulfill({ json: found });
+    await rowOf(page, 'found').waitFor();
+    await seeOpacity(page, 'tbody td', 1);
+  });
+});
+
+describe('after an erasure', () => {
+  const ROW = `row=${keyToText('secret key')} notes`;
+
+  async function openSecret(hash: string) {
+    const notes = table(t.strict({ id: t.string, text: t.string }), { primaryKey: 'id' });
+    const store = createStore({ tables: { notes } });
+    store.transact((tx) => tx.notes.insert({ id: 'other', text: 'public' }));
+    store.transact((tx) => tx.notes.insert({ id: 'secret key', text: 'secret '.repeat(1000) }));
+    const handler = inspector(store, {
+      queries: { byKey: (view) => [Object.fromEntries([...view.notes.scan()].map(({ id, text }) => [id, text]))] },
+    });
+    const page = await visit((await serve(handler)).url);
+    await goTo(page, hash);
+    return { page, erase: () => store.erase({ table: 'notes', key: 'secret key' }) };
+  }
+
+  it.each([ROW, 'batch=2', 'view=query&name=byKey'])(
+    'no dialog, heading or column keeps the text: %s',
+    async (hash) => {
+      const { page, erase } = await openSecret(hash);
+      await click(page, 'Show all');
+      await page.getByRole('dialog').getByText('secret').waitFor();
+      await erase();
+      await see(page, 'The dialog was closed');
+      await page.locator('body', { hasNotText: 'secret' }).waitFor();
+      await page.locator('body:not(:has(.invalid))').waitFor();
+    },
+  );
+
+  it('a value that was on its way is not shown', async () => {
+    const { page, erase } = await openSecret(ROW);
+    const loading = Promise.withResolvers<Route>();
+    await page.route('**/value?*', loading.resolve);
+    await click(page, 'Show all');
+    const route = await loading.promise;
+    const response = await route.fetch();
+    await erase();
+    await see(page, 'The row does not exist');
+    await route.fulfill({ response });
+    await see(page, 'The value may have changed');
+    expect(await page.locator('dialog').count()).toBe(0);
+  });
+
+  it.each([
+    { request: 'rows', hash: 'name=notes', content: 'tbody td' },
+    { request: 'batches', hash: 'view=log', content: '.batches li' },
+    { request: 'row', hash: ROW, content: 'aside h2' },
+    { request: 'batch', hash: 'batch=2', content: 'aside .when' },
+    { request: 'moment', hash: 'name=notes', content: '.line time' },
+  ])('the old answer to $request is hidden while the new one hangs', async ({ request, hash, content }) => {
+    const { page, erase } = await openSecret(hash);
+    await page.locator(content).first().waitFor();
+    const release = await hang(page, request);
+    await erase();
+    await seeOpacity(page, content, 0);
+    release();
+    await seeOpacity(page, content, 1);
+    expect(await page.locator('body').textContent()).not.toContain('secret');
   });
 });
 
@@ -647,6 +794,49 @@ describe('a live list that is sorted newest first', () => {
     },
   );
 
+  it.each([
+    'reverse=true',
+    'view=query&name=newest',
+    'view=sql&sql=select * from tasks order by id desc',
+    'view=sql&sql=select done, title from tasks order by id desc',
+  ])('keeps the rows that the user has scrolled to, and follows again at the top: %s', async (hash) => {
+    const { page, add } = await openNewestFirst('reverse=true');
+    await goTo(page, hash);
+    await page.reload();
+    const cell = page.getByText('Task 205', { exact: true });
+    await cell.scrollIntoViewIfNeeded();
+    const box = await cell.boundingBox();
+    for (let i = 0; i < 120; i++) add(`u${i}`);
+    await see(page, OUTDATED);
+    expect(await cell.boundingBox()).toEqual(box);
+    await page.evaluate(`document.querySelector('.grid').scrollTop = 0`);
+    add('v');
+    await rowOf(page, 'New').first().waitFor();
+  });
+
+  it.each(['reverse=true', 'view=query&name=newest'])('updates scrolled rows that do not move: %s', async (hash) => {
+    const { page, store } = await openNewestFirst(hash);
+    await rowOf(page, 't0205').scrollIntoViewIfNeeded();
+    store.transact((tx) => tx.tasks.update('t0205', { title: 'Changed in place' }));
+    await rowOf(page, 'Changed in place').waitFor();
+  });
+
+  it.each([
+    { hash: 'reverse=true', line: 'tbody tr:first-child', offer: OUTDATED },
+    { hash: 'view=log', line: '.batches li:first-child button', offer: 'Newer batches' },
+  ])('keeps the focused line in place until Esc: $hash', async ({ hash, line, offer }) => {
+    const { page, add } = await openNewestFirst('reverse=true');
+    await goTo(page, hash);
+    await page.locator(line).focus();
+    const text = await page.locator(':focus').textContent();
+    add('u1');
+    await see(page, offer);
+    expect(await page.locator(`${line}:focus`).textContent()).toBe(text);
+    await page.keyboard.press('Escape');
+    add('u2');
+    await page.locator(line, { hasText: 'u2' }).waitFor();
+  });
+
   it('keeps the open batch in place in the log, and offers the newer ones', async () => {
     const { page, add } = await openNewestFirst('reverse=true');
     await goTo(page, 'view=log&batch=2');
@@ -688,7 +878,7 @@ describe('a live list that is sorted newest first', () => {
     await rowOf(page, 't0244').click();
     await page.locator('tr[aria-selected=true]', { hasText: 't0244' }).waitFor();
     expect(await firstCell(page)).toBe('t0249');
-    await page.keyboard.press('Escape');
+    await click(page, 'Close');
     await rowOf(page, 'u1').waitFor();
     add('u2');
     await rowOf(page, 'u2').waitFor();

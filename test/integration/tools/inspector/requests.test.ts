@@ -3,10 +3,12 @@ import { Agent, createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { promisify } from 'node:util';
 
-import { openReplica } from 'memoir';
+import { openReplica, openStore } from 'memoir';
 import { inspector, serveInspector, type InspectorHandler } from 'memoir/inspector';
+import { fileLog } from 'memoir/log/file';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
+import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { buildProgram } from '../../../support/processes/build-program.js';
 import { createInspectedStore, send, serve, serveStore, tables } from '../../../support/stores/inspected-store.js';
 
@@ -83,8 +85,28 @@ describe('undo', () => {
     expect(JSON.parse((await ask('/undo?offset=3', 'POST', WRITE)).text)).toEqual({ offset: 4 });
     expect(store.now().tasks.has('t0002')).toBe(true);
     expect(store.batch(4).meta).toMatchObject({ actor: 'eve', undoes: 3 });
-    const again = await ask('/undo?offset=3', 'POST', WRITE);
-    expect(again.status).toBe(409);
+  });
+
+  it('names the earlier undo of a batch, unless that has been redone', async () => {
+    const { ask, store } = await serveStore({ allowUndo: true });
+    const undo = async (offset: number): Promise<unknown> =>
+      JSON.parse((await ask(`/undo?offset=${offset}`, 'POST', WRITE)).text);
+    const edit = (title: string) => store.transact((tx) => tx.tasks.update('t0001', { title }));
+    expect([await undo(2), await undo(2)]).toEqual([{ offset: 4 }, { offset: 4, isRepeated: true }]);
+    expect([await undo(4), await undo(2)]).toEqual([{ offset: 5 }, { offset: 6 }]);
+    edit('after the undo');
+    expect(await undo(2)).toEqual({ offset: 6, isRepeated: true });
+    store.undo(6, { merge: true });
+    expect(await undo(2)).toEqual({ error: expect.stringContaining('rows have changed since') });
+    expect((await ask('/undo?offset=1', 'POST', WRITE)).status).toBe(409);
+  });
+
+  it('undoes once for two concurrent requests on a folder, also with a compound key', async () => {
+    await using store = await openStore({ tables, log: fileLog({ dir: testFolder() }) });
+    await store.transact((tx) => tx.stock.insert({ shop: 'paris', part: 17, count: 2 }));
+    const { ask } = await serve(inspector(store, { allowUndo: true }));
+    const replies = await Promise.all([1, 2].map(() => ask('/undo?offset=1', 'POST', WRITE)));
+    expect(replies.map(({ text }) => text).toSorted()).toEqual(['{"offset":2,"isRepeated":true}', '{"offset":2}']);
   });
 
   it('is refused otherwise, by GET, and without the header that other sites cannot send', async () => {

@@ -1,5 +1,5 @@
 import type { ActivityAnswer } from '../../answers.js';
-import { ask, Newest } from '../client.js';
+import { ask, messageOf, Newest } from '../client.js';
 import { countOf, formatBytes, formatNumber, h, link, sparkline } from '../dom.js';
 import { draw, keyed } from '../draw.js';
 import type { Part, Screen } from '../screen.js';
@@ -22,7 +22,8 @@ export class ActivityView implements Part {
 
   constructor(screen: Screen) {
     this.#screen = screen;
-    this.#loads = new Newest((error) => screen.fail(error));
+    const showError = (error: unknown): void => draw(this.element, h('p', { className: 'empty' }, messageOf(error)));
+    this.#loads = new Newest(showError, this.element);
     this.#timer = setInterval(() => this.#load(), REFRESH_MS);
     this.#load();
   }
@@ -37,7 +38,7 @@ export class ActivityView implements Part {
   }
 
   #load(): void {
-    this.#loads.run(async () => this.#show(await ask('activity')));
+    this.#loads.refresh(async () => this.#show(await ask('activity')));
   }
 
   #show(activity: ActivityAnswer): void {

@@ -16,7 +16,7 @@ export class BatchPanel implements Part {
 
   constructor(screen: Screen) {
     this.#screen = screen;
-    this.#loads = new Newest((error) => this.#showError(error));
+    this.#loads = new Newest((error) => this.#showError(error), this.element);
   }
 
   update(): void {
@@ -30,7 +30,7 @@ export class BatchPanel implements Part {
 
   async #load(): Promise<void> {
     const { batch } = this.#screen.place;
-    // Only an erasure or a restore changes a batch, so do not reload the one that is shown.
+    // Only an erasure, a restore or a deploy changes a batch, so do not reload the one that is shown.
     const shown = `${batch} ${this.#screen.historyId}`;
     if (batch === undefined || shown === this.#shown) return;
     this.#show(await ask('batch', { at: batch }));
@@ -113,7 +113,9 @@ export class BatchPanel implements Part {
   async #undo(offset: number): Promise<void> {
     const undone = await ask('undo', { offset });
     this.#screen.go({ at: undefined, batch: undone.offset });
-    this.#screen.tell(`Undone by batch ${formatNumber(undone.offset)}. To redo it, undo that one.`);
+    const by = `by batch ${formatNumber(undone.offset)}`;
+    if (undone.isRepeated) this.#screen.tell(`Batch ${formatNumber(offset)} has already been undone, ${by}.`);
+    else this.#screen.tell(`Undone ${by}. To redo it, undo that one.`);
   }
 }
 

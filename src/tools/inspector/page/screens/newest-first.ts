@@ -1,6 +1,6 @@
 import { Newest, type RequestValues } from '../client.js';
 import { button, formatNumber, h } from '../dom.js';
-import { draw, fill, hasSelectedText, isInUse, keyed } from '../draw.js';
+import { draw, fill, isInUse, keyed } from '../draw.js';
 import type { Part, Screen } from '../screen.js';
 
 const LIMIT = 100;
@@ -50,7 +50,6 @@ export class NewestFirst<Item extends { readonly offset: number }> implements Pa
   constructor(screen: Screen, listing: Listing<Item>) {
     this.#screen = screen;
     this.#listing = listing;
-    this.#loads = new Newest((error) => screen.fail(error));
     this.#newer = button(`Newer ${listing.many}`, '', () => {
       this.#scroller.scrollTop = 0;
       this.#loads.run((isStale) => this.#start(isStale));
@@ -62,6 +61,7 @@ export class NewestFirst<Item extends { readonly offset: number }> implements Pa
     const bar = h('div', { className: 'bar' }, heading, ...Object.values(filters));
     const footer = h('footer', {}, this.#status, this.#newer, this.#older);
     this.element = h('section', { className: 'view', ariaLabel: label }, bar, this.#scroller, footer);
+    this.#loads = new Newest((error) => screen.fail(error), this.element);
   }
 
   /** Starts again if the filter or the moment has changed. */
@@ -94,9 +94,9 @@ export class NewestFirst<Item extends { readonly offset: number }> implements Pa
     });
   }
 
-  /** New lines would push the open batch, or the selected text, down. */
+  /** New lines would push the open batch, the focused line or the selected text down. */
   get #hasSelection(): boolean {
-    return this.#list.querySelector('[aria-current=true]') !== null || hasSelectedText(this.#list);
+    return this.#list.querySelector('[aria-current=true]') !== null || isInUse(this.#list);
   }
 
   close(): void {
@@ -149,6 +149,7 @@ export class NewestFirst<Item extends { readonly offset: number }> implements Pa
       const isDone = next === undefined || items.length >= LIMIT || isStale();
       if (show !== undefined) {
         show(items, added);
+        this.#loads.endWait();
         this.#next = next;
         this.#isTruncated = isTruncated;
         this.#showEnd();

@@ -11,7 +11,7 @@ export class QueryView implements Part {
   readonly element: HTMLElement;
   readonly #screen: Screen;
   readonly #name: string;
-  readonly #grid = new RowGrid({ keyFields: [], reload: () => this.update() });
+  readonly #grid = new RowGrid({ reload: () => this.update() });
   readonly #value = h('div', { className: 'result' });
   readonly #status = h('span', { className: 'dim' });
   readonly #loads: Newest;
@@ -19,7 +19,6 @@ export class QueryView implements Part {
   constructor(screen: Screen, name: string) {
     this.#screen = screen;
     this.#name = name;
-    this.#loads = new Newest((error) => this.#showError(error));
     this.element = h(
       'section',
       { className: 'view', ariaLabel: name },
@@ -27,6 +26,7 @@ export class QueryView implements Part {
       this.#value,
       h('footer', {}, this.#status),
     );
+    this.#loads = new Newest((error) => this.#showError(error), this.element);
   }
 
   update(): void {
@@ -48,12 +48,14 @@ export class QueryView implements Part {
   }
 
   async #load(): Promise<void> {
+    const { historyId } = this.#screen;
     const listId = listIdOf(this.#screen);
     const { offset, rows, value, length } = await ask('query', { name: this.#name, at: this.#screen.at });
     this.#grid.element.hidden = rows === undefined;
     draw(this.#value, ...(value === undefined ? [] : [valueNode(value)]));
     const shown = rows?.map((fields) => ({ key: '', fields }));
-    if (shown && !this.#grid.show(shown, { listId, empty: 'The query finds nothing at this moment.' })) return;
+    if (shown && !this.#grid.show(shown, { listId, historyId, empty: 'The query finds nothing at this moment.' }))
+      return;
     const result = rows && { list: rows.map((fields) => ({ fields, length: fields.length })), length };
     const first = rows !== undefined && rows.length < length ? `The first ${rows.length} of ` : '';
     const all = showAll(this.#screen, [result ?? value!], { name: this.#name, at: offset });

@@ -1,13 +1,13 @@
 import type { Fields, RowLink, Shown, ShownRow } from '../../answers.js';
 import { button, countOf, dim, h, link } from '../dom.js';
-import { draw, hasSelectedText, keyed } from '../draw.js';
+import { draw, isInUse, keyed } from '../draw.js';
 import { fieldNode, textNodes } from '../values.js';
 
 /** The maximum number of columns in the grid. Further fields appear only when a row is opened. */
 const COLUMNS_MAX = 40;
 
 interface RowGridOptions {
-  readonly keyFields: readonly string[];
+  readonly keyFields?: () => readonly string[];
   /** The columns that are shown even without rows. Default: the fields of the key. */
   readonly columns?: readonly string[];
   /** Loads and shows the rows again. */
@@ -20,43 +20,60 @@ interface RowGridOptions {
 interface GridState {
   /** From `listIdOf`. Without it, the rows always replace those that are shown. */
   readonly listId?: string;
+  /** The screen's id when the rows were requested. When it changes, the grid forgets the columns that it has seen. */
+  readonly historyId?: string;
   readonly order?: { readonly field: string; readonly reverse: boolean } | undefined;
   /** The key of the row that is open beside the table. */
   readonly open?: string | undefined;
   readonly empty: string;
 }
 
-/** Rows in columns. If new batches would move a selected row, the grid keeps its rows, and offers the new ones. */
+/** Rows in columns. If new batches would move a row in use, the grid keeps its rows, and offers the new ones. */
 export class RowGrid {
   readonly element = h('div', { className: 'grid' });
   readonly #options: RowGridOptions;
   /** All columns seen so far, so that they keep their places when the user moves through time. */
-  #columns: readonly string[];
+  #columns: readonly string[] | undefined;
   /** By column: whether all values so far, except null, are numbers. Such a column is aligned right. */
   readonly #isNumeric = new Map<string, boolean>();
   #rows: readonly ShownRow[] = [];
   #listId: string | undefined;
+  #historyId: string | undefined;
 
   constructor(options: RowGridOptions) {
     this.#options = options;
-    this.#columns = options.columns ?? options.keyFields;
     this.element.onkeydown = (event) => moveFocus(event);
   }
 
   /** @returns false if the grid has kept its former rows */
   show(rows: readonly ShownRow[], state: GridState): boolean {
+    if (state.historyId !== this.#historyId) {
+      this.#historyId = state.historyId;
+      this.#columns = undefined;
+      this.#isNumeric.clear();
+    }
     const isSameList = state.listId !== undefined && state.listId === this.#listId;
-    const isHeld = isSameList && this.#wouldMoveSelection(rows, state.open);
+    const isHeld = isSameList && (this.#wouldMoveSelection(rows, state.open) || this.#wouldMoveScrolledRows(rows));
     if (!isHeld) this.#rows = rows;
     this.#listId = state.listId;
     draw(this.element, ...this.#table(this.#rows, state), ...(isHeld ? [this.#offer()] : []));
     return !isHeld;
   }
 
-  /** A row is selected if it is open, or has selected text. */
+  /** A row is selected if it is open, or has the focus or selected text. */
   #wouldMoveSelection(rows: readonly ShownRow[], open: string | undefined): boolean {
     const elements = this.element.querySelectorAll('tbody tr');
-    return this.#rows.some((row, i) => (row.key === open || hasSelectedText(elements[i]!)) && !isSameRow(row, rows[i]));
+    return this.#rows.some((row, i) => (row.key === open || isInUse(elements[i]!)) && !isSameRow(row, rows[i]));
+  }
+
+  /** True if the user has scrolled down, and other rows would take the places of those in view. */
+  #wouldMoveScrolledRows(rows: readonly ShownRow[]): boolean {
+    if (this.element.scrollTop === 0) return false;
+    const { top, bottom } = this.element.getBoundingClientRect();
+    return [...this.element.querySelectorAll('tbody tr')].some((element, i) => {
+      const box = element.getBoundingClientRect();
+      return box.bottom > top && box.top < bottom && hasLeft(this.#rows[i]!, i, rows);
+    });
   }
 
   #offer(): HTMLElement {
@@ -64,10 +81,11 @@ export class RowGrid {
       this.#listId = undefined;
       this.#options.reload();
     });
-    return h('p', { className: 'held' }, 'These rows are out of date. They stay while one is selected. ', show);
+    return h('p', { className: 'held' }, 'These rows are out of date, so that you keep your place. ', show);
   }
 
   #table(rows: readonly ShownRow[], { order, open, empty }: GridState): readonly Node[] {
+    this.#columns ??= this.#options.columns ?? this.#options.keyFields?.() ?? [];
     for (const { fields } of rows) {
       this.#columns = withColumns(this.#columns, fields);
       for (const [name, value] of fields)
@@ -88,7 +106,7 @@ export class RowGrid {
     const { sort, keyFields } = this.#options;
     const isSorted = order?.field === name;
     const label = [...textNodes(name), ...(isSorted ? [order.reverse ? ' ↓' : ' ↑'] : [])];
-    const isKey = keyFields.includes(name);
+    const isKey = keyFields?.().includes(name);
     const cell = h('th', { scope: 'col', className: isKey ? 'key' : '' });
     cell.classList.toggle('number', this.#isNumeric.get(name) === true);
     if (isSorted) cell.ariaSort = order.reverse ? 'descending' : 'ascending';
@@ -97,7 +115,8 @@ export class RowGrid {
     return keyed(name, cell);
   }
 
-  #row({ key, fields, changed, links }: ShownRow, columns: readonly string[], isOpen: boolean): HTMLTableRowElement {
+  #row(shown: ShownRow, columns: readonly string[], isOpen: boolean): HTMLTableRowElement {
+    const { key, fields, changed, links } = shown;
     const values = new Map<string, Shown>(fields);
     const { open, follow } = this.#options;
     const row = h('tr', { className: changed === 'new' ? 'new' : changed === undefined ? '' : 'changed' });
@@ -108,8 +127,7 @@ export class RowGrid {
       if (Array.isArray(changed) && changed.includes(name)) cell.classList.add('changed');
       row.append(keyed(name, cell));
     }
-    // The rows of a result have no key, but their first column often is one.
-    keyed(key || JSON.stringify(fields[0] ?? ''), row);
+    keyed(keyOf(shown), row);
     if (open === undefined) return row;
     row.ariaSelected = String(isOpen);
     row.tabIndex = 0;
@@ -123,6 +141,18 @@ export class RowGrid {
     };
     return row;
   }
+}
+
+/** The rows of a result have no key, but their first column often is one. */
+function keyOf({ key, fields }: ShownRow): string {
+  return key || JSON.stringify(fields[0] ?? '');
+}
+
+/** True if a row is no longer at its index. A row that has only changed its values is still there. */
+function hasLeft(row: ShownRow, index: number, rows: readonly ShownRow[]): boolean {
+  const next = rows[index];
+  if (next === undefined || keyOf(next) !== keyOf(row)) return true;
+  return !isSameRow(row, next) && rows.some((other) => isSameRow(row, other));
 }
 
 /** The rows of a result have no key, so their values identify them. */

@@ -16,7 +16,7 @@ export class RowPanel implements Part {
 
   constructor(screen: Screen) {
     this.#screen = screen;
-    this.#loads = new Newest((error) => this.#showError(error));
+    this.#loads = new Newest((error) => this.#showError(error), this.element);
   }
 
   update(): void {
@@ -74,9 +74,11 @@ export class RowPanel implements Part {
         ...showAll(this.#screen, [value], { ...row, at: offset, field: i }),
       ),
     ]);
+    // The key comes from the URL. If the store has no trace of the row, the key may have been erased.
+    const key = fields === undefined && newest.length === 0 ? [] : keyNodes(keyParts);
     draw(
       this.element,
-      this.#header(dim(...textNodes(`${row.table} `)), ...keyNodes(keyParts)),
+      this.#header(dim(...textNodes(`${row.table} `)), ...key),
       values === undefined
         ? h('p', { className: 'empty' }, 'The row does not exist at this moment.')
         : h('dl', {}, ...values),

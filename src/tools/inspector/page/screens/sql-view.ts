@@ -32,7 +32,7 @@ export class SqlView implements Part {
 
   constructor(screen: Screen) {
     this.#screen = screen;
-    this.#loads = new Newest((error) => this.#showProblem(messageOf(error)));
+    this.#loads = new Newest((error) => this.#showProblem(messageOf(error)), this.element);
     this.#chart = new ChartPanel(screen, () => {
       const text = this.#statement;
       return text.trim() === '' || isTooLong(text) ? undefined : { text };
@@ -104,7 +104,7 @@ export class SqlView implements Part {
     const { columns, rows, hasMore } = answer;
     const id = JSON.stringify(columns);
     if (this.#grid?.columns !== id)
-      this.#grid = { columns: id, grid: new RowGrid({ keyFields: [], columns, reload: () => this.update() }) };
+      this.#grid = { columns: id, grid: new RowGrid({ columns, reload: () => this.update() }) };
     const { grid } = this.#grid;
     const shown = rows.map((fields) => ({ key: '', fields }));
     if (!grid.show(shown, { listId, empty: 'The statement finds nothing at this moment.' })) return;

@@ -12,6 +12,12 @@ const LIMIT = 100;
 /** A search that takes longer, in ms, shows what it has found so far. */
 const PATIENCE_MS = 300;
 
+/** The ids at the start of a load. */
+interface LoadIds {
+  readonly listId: string;
+  readonly historyId: string;
+}
+
 /** The rows of a table, filtered, sorted, and page by page; or the list of event streams, filtered by name. */
 export class TableView implements Part {
   readonly element: HTMLElement;
@@ -37,6 +43,7 @@ export class TableView implements Part {
   readonly #status = h('span', { className: 'dim', role: 'status' });
   readonly #previous = h('button', { type: 'button' }, 'Previous');
   readonly #next = h('button', { type: 'button' }, 'Next');
+  readonly #origin = h('p', { className: 'origin' });
   readonly #grid: RowGrid;
   readonly #chart: ChartPanel;
   readonly #loads: Newest;
@@ -53,13 +60,11 @@ export class TableView implements Part {
   constructor(screen: Screen, table: string | undefined) {
     this.#screen = screen;
     this.#table = table;
-    this.#loads = new Newest((error) => this.#fail(error));
     this.#chart = new ChartPanel(screen, () =>
       table === undefined ? undefined : { table, where: screen.place.where, zone: ZONE },
     );
-    const info = screen.schema.tables.find(({ name }) => name === table);
     this.#grid = new RowGrid({
-      keyFields: info?.key ?? [],
+      keyFields: () => this.#info?.key ?? [],
       reload: () => this.update(),
       ...(table !== undefined && { sort: (field) => this.#sortBy(field) }),
       open: (key) => (table === undefined ? screen.go({ name: key, event: '' }) : openRow(screen, { table, key })),
@@ -85,12 +90,17 @@ export class TableView implements Part {
     this.element = h(
       'section',
       { className: 'view', ariaLabel: table ?? 'Streams' },
-      ...(info?.projection === undefined ? [] : [originOf(screen, info.projection)]),
+      this.#origin,
       bar,
       this.#chart.element,
       this.#grid.element,
       pages,
     );
+    this.#loads = new Newest((error) => this.#fail(error), this.element);
+  }
+
+  get #info(): TableInfo | undefined {
+    return this.#screen.schema.tables.find(({ name }) => name === this.#table);
   }
 
   update(): void {
@@ -107,7 +117,9 @@ export class TableView implements Part {
   }
 
   showSchema(): void {
-    const { key = ['key'], indexes = [] } = this.#screen.schema.tables.find(({ name }) => name === this.#table) ?? {};
+    const { key = ['key'], indexes = [], projection } = this.#info ?? {};
+    this.#origin.hidden = projection === undefined;
+    if (projection !== undefined) draw(this.#origin, ...originOf(this.#screen, projection));
     this.#order.replaceChildren(
       h('option', { value: '' }, `by ${key.join(', ')}`),
       ...indexes.map(({ name, order }) => h('option', { value: name }, `${name}: ${order.join(', ')}`)),
@@ -139,7 +151,7 @@ export class TableView implements Part {
 
   /** Loads a page, in as many answers as the search needs. */
   async #load(isStale: () => boolean, patienceMs = PATIENCE_MS): Promise<void> {
-    const { place, at, since } = this.#screen;
+    const { place, at, since, historyId } = this.#screen;
     const { where, index, sort, reverse } = place;
     const listed = this.#listed;
     const listId = listIdOf(this.#screen);
@@ -172,7 +184,8 @@ export class TableView implements Part {
       after = answer.next;
       const isDone = after === undefined || (sort === '' && rows.length >= LIMIT);
       if (!isDone && performance.now() - begun <= patienceMs) continue;
-      const isShown = this.#show(rows, listId, answer.size, isDone ? undefined : searched);
+      const isShown = this.#show(rows, { listId, historyId }, answer.size, isDone ? undefined : searched);
+      this.#loads.endWait();
       if (!isDone) continue;
       if (!isShown || listed !== this.#listed) return;
       this.#following = sort === '' ? (after ?? '') : rows.length < LIMIT ? '' : rows.at(-1)!.position!;
@@ -185,16 +198,15 @@ export class TableView implements Part {
    * @param searched how many rows have been searched so far; undefined at the end
    * @returns false if the grid has kept its former rows
    */
-  #show(rows: readonly ShownRow[], listId: string, size: number, searched: number | undefined): boolean {
-    const { place, schema } = this.#screen;
-    const indexed = schema.tables
-      .find(({ name }) => name === this.#table)
-      ?.indexes.find(({ name }) => name === place.index);
+  #show(rows: readonly ShownRow[], ids: LoadIds, size: number, searched: number | undefined): boolean {
+    const { place } = this.#screen;
+    const indexed = this.#info?.indexes.find(({ name }) => name === place.index);
     const sorted = place.sort || indexed?.order[0];
     const open = rowAt(place);
     const isShown = this.#grid.show(rows, {
+      historyId: ids.historyId,
       // The partial result of a search must not stay in place of the whole one.
-      ...(searched === undefined && { listId }),
+      ...(searched === undefined && { listId: ids.listId }),
       order: sorted === undefined ? undefined : { field: sorted, reverse: place.reverse },
       open: open?.table === this.#table ? open?.key : undefined,
       empty: searched === undefined ? this.#whyEmpty(size) : 'Searching …',
@@ -226,8 +238,8 @@ export class TableView implements Part {
 
   /** Sorts by a field, using an index if there is one. Repeated calls cycle: ascending, descending, unsorted. */
   #sortBy(field: string): void {
-    const { schema, place } = this.#screen;
-    const info = schema.tables.find(({ name }) => name === this.#table)!;
+    const { place } = this.#screen;
+    const info = this.#info!;
     if (info.key[0] === field)
       return this.#screen.go({
         index: '',
@@ -271,7 +283,7 @@ function cursorsOf({ pages }: Place): readonly string[] {
 }
 
 /** Names the projection of a derived table, with links to its source tables, and to its events in the log. */
-function originOf(screen: Screen, { name, sources, events }: NonNullable<TableInfo['projection']>): HTMLElement {
+function originOf(screen: Screen, { name, sources, events }: NonNullable<TableInfo['projection']>) {
   const unfiltered = { name: '', where: '', index: '', sort: '', reverse: false, table: '', actor: '' };
   const links = [
     ...sources.map((table) =>
@@ -282,7 +294,7 @@ function originOf(screen: Screen, { name, sources, events }: NonNullable<TableIn
     ),
   ];
   const from = links.flatMap((source, i) => [i === 0 ? ' from ' : ', ', source]);
-  return h('p', { className: 'origin' }, 'Derived by the projection ', h('strong', {}, ...textNodes(name)), ...from);
+  return ['Derived by the projection ', h('strong', {}, ...textNodes(name)), ...from];
 }
 
 /** The first rows of both lists, which are sorted by position. */

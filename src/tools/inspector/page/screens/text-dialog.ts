@@ -20,13 +20,21 @@ function isIncomplete(value: Shown): boolean {
   return items.length < value.length || items.some(isIncomplete);
 }
 
+/** Closes the dialog of `showAll`. Returns false if it was not open. */
+export function closeText(): boolean {
+  const dialogs = document.querySelectorAll<HTMLDialogElement>('dialog.value');
+  for (const dialog of dialogs) dialog.close();
+  return dialogs.length > 0;
+}
+
 /** Shows a long value as text, in parts. */
 async function showText(screen: Screen, value: RequestValues): Promise<void> {
   const content = h('pre', { tabIndex: 0 });
   const more = h('button', { type: 'button' });
   const close = h('button', { type: 'submit' }, 'Close');
   const form = h('form', { method: 'dialog' }, more, close);
-  const dialog = h('dialog', { ariaLabel: 'Value', onclose: () => dialog.remove() }, content, form);
+  const dialog = h('dialog', { className: 'value', ariaLabel: 'Value', onclose: () => dialog.remove() }, content, form);
+  const { historyId } = screen;
   let from = 0;
   const load = async (): Promise<void> => {
     const { text, length } = await ask('value', { ...value, from });
@@ -37,6 +45,7 @@ async function showText(screen: Screen, value: RequestValues): Promise<void> {
   };
   more.onclick = () => void load().catch((error: unknown) => screen.fail(error));
   await load();
+  if (screen.historyId !== historyId) return screen.tell('The value may have changed while it was loading.');
   document.body.append(dialog);
   dialog.showModal();
 }
