@@ -81,7 +81,7 @@ export class RowGrid {
       this.#listId = undefined;
       this.#options.reload();
     });
-    return h('p', { className: 'held' }, 'These rows are out of date, so that you keep your place. ', show);
+    return h('p', { className: 'held' }, 'These rows are out of date. They stay while you use them. ', show);
   }
 
   #table(rows: readonly ShownRow[], { order, open, empty }: GridState): readonly Node[] {

@@ -75,10 +75,10 @@ export class RowPanel implements Part {
       ),
     ]);
     // The key comes from the URL. If the store has no trace of the row, the key may have been erased.
-    const key = fields === undefined && newest.length === 0 ? [] : keyNodes(keyParts);
+    const isKnown = fields !== undefined || newest.length > 0;
     draw(
       this.element,
-      this.#header(dim(...textNodes(`${row.table} `)), ...key),
+      this.#header(dim(...textNodes(`${row.table} `)), ...(isKnown ? keyNodes(keyParts) : [])),
       values === undefined
         ? h('p', { className: 'empty' }, 'The row does not exist at this moment.')
         : h('dl', {}, ...values),
@@ -89,7 +89,7 @@ export class RowPanel implements Part {
         ...history.map((event) => keyed(event.offset, this.#event(row, event, event.offset === current))),
       ),
       ...(isCut ? [dim('It has changed more often. Move in time to see the rest.')] : []),
-      ...(!isCut && history.at(-1)?.kind !== 'insert' ? [dim('It is older than the log.')] : []),
+      ...(isKnown && !isCut && history.at(-1)?.kind !== 'insert' ? [dim('It is older than the log.')] : []),
     );
   }
 
