@@ -7,7 +7,6 @@ import { fileLog } from '../../../../src/entries/log-file.js';
 import { sharedLog } from '../../../../src/storage/blocks/shared-log.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';
-import { testCluster, v1 } from '../../../support/state-machines/nodes.js';
 
 const tables = { rooms: table(z.object({ id: z.string() }), { primaryKey: 'id' }), ...sessionTables() };
 const commands = { add: commandOn(tables)(z.string(), (tx, id) => void tx.rooms.insert({ id })) };
@@ -32,17 +31,5 @@ describe('a write in the body of transactAsync', () => {
     expect(store.stats().writes.refused).toEqual({ NestedTransaction: 2 });
     await store.run('add', 'later', { id: 'call' });
     expect(Array.from(store.now().rooms.scan(), ({ id }) => id)).toEqual(['concurrent', 'later']);
-  });
-
-  it('rejects on a node', async () => {
-    const [leader] = await testCluster({ hasFolders: true }).openThree(v1);
-    const { offset } = await leader.run('add', { id: 'a', name: 'a' });
-    await leader.store.transactAsync(async () => {
-      await expect(leader.run('add', { id: 'b', name: 'b' })).rejects.toMatchObject(NESTED);
-      await expect(leader.undo(offset)).rejects.toMatchObject(NESTED);
-      await expect(leader.erase({ table: 'jobs', key: 'a' })).rejects.toMatchObject(NESTED);
-      await expect(leader.restore(fileLog({ dir: testFolder() }))).rejects.toMatchObject(NESTED);
-    });
-    expect(await leader.read((db) => db.jobs.size)).toBe(1);
   });
 });

@@ -138,7 +138,7 @@ const deployments = {
   'a follower': async () => seeded((await upgradedNode({ tables, commands }, { tables, commands })).node),
 };
 
-describe.each(Object.entries(deployments))('a served command on %s', (_title, start) => {
+describe.each(Object.entries(deployments))('a served command on %s', (title, start) => {
   it.each(Object.keys(CASES))('%s', async (name) => {
     const { send, errors } = await start();
     expect([(await send(name)).value, errors]).toEqual([CASES[name]![1], []]);
@@ -169,6 +169,12 @@ describe.each(Object.entries(deployments))('a served command on %s', (_title, st
     const { send } = await start();
     for (const id of ['first', 'second']) await send('edit', id);
     expect(await send('edit', 'first')).toMatchObject({ repeated: true, value: { ...own, reports: 1 } });
+  });
+
+  it('repeats an inserted row as long as the state before it is kept', async () => {
+    const { send } = await start();
+    for (const name of ['give', 'edit']) await send(name);
+    expect(await send('give')).toMatchObject({ repeated: true, value: title.includes('without') ? null : gift });
   });
 
   it('judges each command of a queue by its own states', async () => {
