@@ -40,7 +40,7 @@ const PROGRAMS = [
       client.run('add', 't1').catch(() => {});
       client.close();`,
   },
-  { entry: 'memoir', kBMax: 430, prints: [0, 1], source: storeFrom('memoir') },
+  { entry: 'memoir', kBMax: 431, prints: [0, 1], source: storeFrom('memoir') },
   {
     entry: 'schedule of memoir',
     above: 'memoir/core',
@@ -106,7 +106,7 @@ const PROGRAMS = [
   },
   {
     entry: 'memoir/fsm',
-    kBMax: 472,
+    kBMax: 474,
     prints: [1],
     source: `
       import * as t from 'io-ts';

@@ -18,8 +18,9 @@ import { isInSeconds, MILLISECONDS } from './seconds.js';
 export function checkStoredTimes({ tables }: Engine, rules: OutcomeRules, at: number): void {
   if (rules.version < 2) return;
   for (const [name, table] of tables) {
-    const { expires } = table.definition;
-    if (expires === undefined) continue;
+    const { expires, checkExpiry } = table.definition;
+    // A read-only store deletes no rows, and has neither that check nor the index.
+    if (expires === undefined || checkExpiry === undefined) continue;
     const expiring = new ExpiringTable(name, expiryIndexName(expires));
     const [slot] = expiring.due(tables, at, expiring.count(tables, 0), 1);
     if (slot !== undefined) checkStoredTime(name, table.definition, table.rows.at(slot)!, at);

@@ -18,7 +18,7 @@ export function independentOfBatch<R extends readonly Row[], A>(
   subject: string,
   run: (...rows: R) => A,
 ): (...rows: R) => A {
-  const advice = `${subject} must give the same result for the same input at any time. Store the state in a row, with a timer`;
+  const advice = `${subject} must give the same result for a row at any time. Store the state in the row, with a timer`;
   return (...rows) => {
     if (running.call?.batch === undefined) return run(...rows);
     let used: string | undefined;

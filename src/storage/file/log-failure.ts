@@ -36,12 +36,13 @@ export class LogFailure {
   fail(code: 'LogRefused' | 'OutcomeUnknown', cause: unknown): never {
     this.first ??= { cause };
     const dir = this.#dir;
-    if (code === 'LogRefused') throw refusedError(`the append to the log in ${dir} failed; open the log again`, cause);
+    if (code === 'LogRefused')
+      throw refusedError(`the append to the log in ${dir} failed; open the log again`, cause, false);
     throw outcomeUnknownError(dir, cause);
   }
 
   /** The error for calls after a failure. */
   refusal(): MemoirError {
-    return refusedError(`the log in ${this.#dir} failed earlier; open it again`, this.first!.cause);
+    return refusedError(`the log in ${this.#dir} failed earlier; open it again`, this.first!.cause, false);
   }
 }

@@ -61,7 +61,8 @@ export class UncorrectedRows {
     const message =
       `an edited \`migrate\` step of ${table} cannot correct all rows: it gives the row ${key.map(show).join(', ')} ` +
       `${what}, but an update or a snapshot has already stored the result of the deployed step. Restore the deployed ` +
-      'step, and correct the rows in a further step';
+      'step, and correct the rows in a further step, which must leave the rows that were inserted since then alone. ' +
+      'Or write the correct values with the deployed release, and then deploy the edit';
     throw new MemoirError('SchemaIncompatible', message, { reason: 'StepEdited', table, key });
   }
 }

@@ -34,10 +34,10 @@ export function unfinishedCopyError(dir: string): MemoirError {
   return new MemoirError('Damaged', message, { file: `${dir}/${UNFINISHED}`, byte: 0 });
 }
 
-/** The error for a write that certainly did not happen. */
-export function refusedError(what: string, cause: unknown): MemoirError {
+/** The error for a write that certainly did not happen. @param isRetryable false if the log has failed for good */
+export function refusedError(what: string, cause: unknown, isRetryable = true): MemoirError {
   const advice = hasCode(cause, 'EACCES') ? `. ${OWNER_ADVICE}` : '';
-  return new MemoirError('LogRefused', `${what}: ${messageOf(cause)}${advice}`, { cause });
+  return new MemoirError('LogRefused', `${what}: ${messageOf(cause)}${advice}`, { cause, isRetryable });
 }
 
 /** The error for appends that may or may not be in the log. */

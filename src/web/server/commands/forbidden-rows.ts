@@ -23,6 +23,8 @@ export type WithholdRows = (data: unknown, job: Job, position: Position) => Step
 interface Candidate {
   readonly object: Row;
   readonly form: RowForm;
+  /** True if it has all required fields of that table, except those that are hidden from the caller. */
+  readonly isWhole: boolean;
 }
 
 /** A row that a candidate may show. */
@@ -34,11 +36,7 @@ interface Match extends Candidate {
 export function rowWithholder(parts: ServerParts, policy: Policy): WithholdRows {
   const forms = formsOf(policy.allTables);
   return function* (data, job, position) {
-    const candidates: Candidate[] = [];
-    mapObjects(data, (object) => {
-      for (const form of forms) if (keyOfObject(object, form) !== undefined) candidates.push({ object, form });
-      return object;
-    });
+    const candidates = candidatesIn(data, job, forms, policy);
     if (candidates.length === 0) return data;
     const rights = new Rights(policy, job.call.user);
     const matchesIn = (view: View<Tables>, isExact: boolean) => {
@@ -55,6 +53,35 @@ export function rowWithholder(parts: ServerParts, policy: Policy): WithholdRows 
     const matches = before.matches.flatMap((earlier, i) => acrossCommand(earlier, after.matches[i]!, policy));
     return withhold(data, matches);
   };
+}
+
+/** Leaves out the objects that the caller has sent: withholding one would reveal that a row has its values. */
+function candidatesIn(data: unknown, job: Job, forms: readonly RowForm[], policy: Policy): readonly Candidate[] {
+  const candidates: Candidate[] = [];
+  const isHidden = (form: RowForm, field: string): boolean =>
+    policy.hiddenFields(job.call.user).some(({ table, path }) => table === form.table && path[0] === field);
+  for (const object of objectsIn(data)) {
+    for (const form of forms.filter((one) => keyOfObject(object, one) !== undefined)) {
+      const isWhole = form.required.every((field) => Object.hasOwn(object, field) || isHidden(form, field));
+      candidates.push({ object, form, isWhole });
+    }
+  }
+  const sent = candidates.length === 0 ? [] : objectsIn(job.input);
+  const sentByKey = Map.groupBy(
+    forms.flatMap((form) => sent.map((object) => ({ object, form }))),
+    idOf,
+  );
+  return candidates.filter((one) => !sentByKey.get(idOf(one))?.some(({ object }) => equalPlain(object, one.object)));
+}
+
+function idOf({ object, form }: Pick<Candidate, 'object' | 'form'>): string {
+  return `${form.table} ${String(keyOfObject(object, form))}`;
+}
+
+function objectsIn(data: unknown): readonly Row[] {
+  const objects: Row[] = [];
+  mapObjects(data, (object) => (objects.push(object), object));
+  return objects;
 }
 
 /** Returns undefined if the state cannot be read. */
@@ -86,8 +113,9 @@ function hasOutcome(view: View<Tables>, call: Call): boolean {
  * Finds the row under a candidate's key. If the command has seen another state, or the table is a stale projection,
  * an object that resembles a row must also meet the rule with its own values.
  */
-function matchesOf({ object, form }: Candidate, rights: Rights, run: Run, isExact: boolean): readonly Match[] {
-  const matchOf = (row: Row): Match => ({ object, form, row, isAllowed: rights.mayRead(form.table, row, run) });
+function matchesOf(candidate: Candidate, rights: Rights, run: Run, isExact: boolean): readonly Match[] {
+  const { object, form } = candidate;
+  const matchOf = (row: Row): Match => ({ ...candidate, row, isAllowed: rights.mayRead(form.table, row, run) });
   let stored: Row | undefined;
   let isKnown = isExact;
   try {
@@ -120,7 +148,7 @@ function withhold(data: unknown, all: readonly Match[]): unknown {
   return mapObjects(data, (object) => {
     const matches = withinAllowedRows.has(object) ? [] : (byObject.get(object) ?? []);
     const allowed = matches.filter(({ isAllowed }) => isAllowed).flatMap(equalFields);
-    for (const field of allowed) mapObjects(object[field], (inner) => (withinAllowedRows.add(inner), inner));
+    for (const inner of objectsIn(allowed.map((field) => object[field]))) withinAllowedRows.add(inner);
     return matches.flatMap(shownFields).every((field) => allowed.includes(field)) ? object : null;
   });
 }
@@ -130,9 +158,13 @@ function equalFields({ object, form, row }: Match): readonly string[] {
   return Object.keys(object).filter((field) => form.fields.has(field) && isEqual(field));
 }
 
-/** A key alone shows nothing of a row, unless the table has no other fields. */
+/**
+ * A key alone shows nothing of a row, unless the table has no other fields. A single value counts only in a whole row,
+ * since an object such as `{ id: 2, status: 'done' }` can match a row of an unrelated table by chance.
+ */
 function shownFields(match: Match): readonly string[] {
   const { primaryKey, fields } = match.form;
   if (fields.size === primaryKey.length && Object.keys(match.object).length === fields.size) return primaryKey;
-  return equalFields(match).filter((field) => !primaryKey.includes(field));
+  const values = equalFields(match).filter((field) => !primaryKey.includes(field));
+  return match.isWhole || values.length > 1 ? values : [];
 }

@@ -64,7 +64,8 @@ describe('a full disk', () => {
     const log = await host.plan(disk, { segmentBytes: 1 }).open();
     await log.append(bodiesAfter(0, 1), schemaOf('a'));
     disk.faults = (_, name, path) => (name === 'write' && /2\.avro\..*tmp$/.test(path) ? 'ENOSPC' : undefined);
-    await expect(log.append(bodiesAfter(1, 1), schemaOf('a'))).rejects.toMatchObject({ code: 'LogRefused' });
+    const refusal = { code: 'LogRefused', isRetryable: false };
+    await expect(log.append(bodiesAfter(1, 1), schemaOf('a'))).rejects.toMatchObject(refusal);
     expect(await unfinished(disk)).toEqual([]);
     disk.faults = () => undefined;
     await log.close();

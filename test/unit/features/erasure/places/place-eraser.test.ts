@@ -183,7 +183,8 @@ describe('the places in `eraseIn`', () => {
     expect(await refusedPlaces(store.erase(FIRST))).toEqual({ 'all:ids': 'eraseIn' });
     const { offset } = await store.erase(FIRST, { eraseIn: ['all:ids'] });
     expect(JSON.stringify(log())).not.toMatch(/april/i);
-    expect(await add()).toMatchObject({ id: 't1' });
+    await add();
+    expect(store.head).toBe(offset);
     const restored = open().store;
     await restored.restore(await store.snapshot().toBytes());
     for (const one of [store, restored]) {

@@ -55,7 +55,7 @@ const CASES: Record<string, readonly [Body, unknown]> = {
   'withholds a row that was updated': [(tx) => tx.docs.update('diary', { reports: 1 }), null],
   'withholds a row that was deleted': [(tx) => remove(tx, 'diary'), null],
   'withholds a row that was replaced': [(tx) => (tx.docs.delete('diary'), tx.docs.insert(diary)), null],
-  'withholds a selection': [() => ({ id: 'diary', text: 'private', ok: true }), null],
+  'withholds a selection': [() => ({ id: 'diary', owner: 'bob', text: 'private', ok: true }), null],
   'withholds nested rows': [(tx) => ({ all: [...tx.docs.scan()] }), { all: [null, own, shared] }],
   'withholds a row within a readable one': [() => ({ ...own, next: diary }), { ...own, next: null }],
   'withholds a row of a table without a rule': [(tx) => [...tx.shares.scan()], [null]],
@@ -74,6 +74,7 @@ const CASES: Record<string, readonly [Body, unknown]> = {
     { id: 'q', doc: diary },
   ],
   'sends a key': [() => ({ id: 'diary', ok: true }), { id: 'diary', ok: true }],
+  'sends one value that a row has by chance': [() => ({ id: 'diary', reports: 0 }), { id: 'diary', reports: 0 }],
   'sends other values under a key': [() => ({ id: 'diary', text: 'thanks' }), { id: 'diary', text: 'thanks' }],
   'sends an object that is stored nowhere': [() => gift, gift],
 };
@@ -197,6 +198,21 @@ it('keeps no history after the answer', async () => {
   const store = createStore({ ...definitions, keep: { batches: 0 } });
   await (await seeded(store)).send('give');
   expect(store.holders()).toEqual([]);
+});
+
+it('sends an object that the caller has sent, even if it equals a forbidden row', async () => {
+  const echo = commandOn(tables)(z.array(Doc), (tx, [doc]) => [doc, tx.docs.get('diary')], { allow: true });
+  const { post } = await seeded(createStore(definitions), { commands: { ...commands, echo } });
+  const send = async (doc: typeof diary) => (await post({ id: doc.text, name: 'echo', input: [doc] })).body.value;
+  expect(await send(diary)).toEqual([diary, diary]);
+  expect(await send({ ...diary, text: 'a guess' })).toEqual([{ ...diary, text: 'a guess' }, null]);
+});
+
+it('withholds a row that has only one value beside its key and its hidden fields', async () => {
+  const { send } = await seeded(createStore(definitions), {
+    access: { docs: { read: false, hide: ['owner', 'reports'] } },
+  });
+  expect((await send('withholds a row that was read')).value).toBeNull();
 });
 
 it('sends every row with hideInResults: false', async () => {
