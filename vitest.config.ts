@@ -18,9 +18,9 @@ const slow = ['{test,cli/test}/**/*.slow.test.ts'];
 /** Slow tests that measure the memory, the stack or the timers of their process, and so need one of their own. */
 const isolated = [
   'test/unit/codecs/bytes/forged-bytes.slow.test.ts',
-  'test/unit/features/consumers/consume.slow.test.ts',
-  'test/unit/features/expiry/expiry-timer.slow.test.ts',
-  'test/unit/features/subscriptions/delivery/acknowledgements.slow.test.ts',
+  'test/unit/changes/consumers/consume.slow.test.ts',
+  'test/unit/constraints/expiry/expiry-timer.slow.test.ts',
+  'test/unit/changes/subscriptions/delivery/acknowledgements.slow.test.ts',
   'test/unit/fsm/node/node-host.slow.test.ts',
   'test/unit/fsm/watch.slow.test.ts',
   'test/unit/core/history-limit.slow.test.ts', // all stores of a process share the room
@@ -53,9 +53,9 @@ const generating = ['**/*-avro.property.test.ts', '**/openapi.test.ts', '**/file
 /** Chromium has the same JavaScript engine as Node, so what matters is the platform and the bytes. */
 const browserTests = [
   'test/unit/codecs',
-  'test/random/property/codecs',
-  'test/random/property/store',
-  'test/random/property/features',
+  ...'changes codecs commands constraints corrections history releases snapshots store'
+    .split(' ')
+    .map((folder) => `test/random/property/${folder}`),
 ].flatMap(portableTests);
 
 const unitTests = ['test/unit/**/*.test.ts'];

@@ -24,6 +24,11 @@ const suite =
     command: (files) => [runner, projects.join(' --project '), ...options, ...files].join(' '),
   });
 
+/** What the full store adds to the core, besides projections. */
+const FEATURES = ['snapshots', 'history', 'constraints', 'commands', 'changes', 'releases', 'corrections'].map(
+  (folder) => `src/${folder}/`,
+);
+
 /** On two cores, for tests that often wait for a timer, a disk or a server. */
 const WAITING = '--maxWorkers=3';
 
@@ -120,7 +125,7 @@ export const DEFAULT = {
         'test/integration/store/golden.',
         'test/integration/store/release',
         // Killed processes.
-        'test/integration/features/effects/effect-crash.',
+        'test/integration/changes/effects/effect-crash.',
         'test/integration/storage/file/file-log-kill.',
         'test/integration/store/store-crash.',
       ),
@@ -145,13 +150,7 @@ export const SUBJECTS = {
   codecs: {
     about: 'codecs, also in Chromium and without code generation; the cost of the types',
     budget: 200,
-    covers: [
-      'src/codecs/',
-      'src/query/',
-      'src/features/snapshots/',
-      'test/unit/codecs/',
-      'test/random/property/codecs/',
-    ],
+    covers: ['src/codecs/', 'src/query/', 'src/snapshots/', 'test/unit/codecs/', 'test/random/property/codecs/'],
     needs: ['chromium'],
     steps: [
       'fast_compilers',
@@ -164,9 +163,9 @@ export const SUBJECTS = {
       // The parts that generate code, and those that read and write bytes. The stage `hosts` runs the rest.
       `tests csp test/{unit,random/property}/codecs/{avro,json,shapes,values}/ test/unit/core/core-store \
         test/unit/{codecs/standard-schema/compile-zod,query/group-keys} \
-        test/random/property/{codecs/generated-code,features/snapshots/ordered-rows,query/queries,store/selective-reads}`,
+        test/random/property/{codecs/generated-code,snapshots/ordered-rows,query/queries,store/selective-reads}`,
       `tests browser test/{unit,random/property}/codecs/{avro,bytes,json,keys,values}/ \
-        test/random/property/{features/snapshots/snapshot,store/durable-store}`,
+        test/random/property/{snapshots/snapshot,store/durable-store}`,
     ],
   },
   stores: {
@@ -174,7 +173,7 @@ export const SUBJECTS = {
     budget: 400,
     covers: [
       'src/codecs/',
-      'src/features/',
+      ...FEATURES,
       'src/projections/',
       'src/storage/',
       'src/tools/testing/',
@@ -188,7 +187,7 @@ export const SUBJECTS = {
     about: 'folders, also with a fault at each call; PostgreSQL, etcd, JetStream, SQLite, backups and S3',
     budget: 550,
     covers: [
-      'src/features/snapshots/',
+      'src/snapshots/',
       'src/storage/',
       'src/tools/s3/',
       'docs/operate/backups.md',
@@ -209,7 +208,7 @@ export const SUBJECTS = {
   tenants: {
     about: 'sets of stores, in folders and on PostgreSQL',
     budget: 200,
-    covers: ['src/tenants/', 'src/features/release-order/', 'src/storage/file/', 'src/storage/postgres/', 'cli/src/'],
+    covers: ['src/tenants/', 'src/releases/release-order/', 'src/storage/file/', 'src/storage/postgres/', 'cli/src/'],
     needs: ['servers'],
     steps: [integration('test/integration/tenants/')],
   },
@@ -218,9 +217,10 @@ export const SUBJECTS = {
     budget: 400,
     covers: [
       'raftd/',
-      'src/features/commands/',
-      'src/features/erasure/',
-      'src/features/state-',
+      'src/commands/',
+      'src/corrections/erasure/',
+      'src/snapshots/state-hashes/',
+      'src/store/state-machines/',
       'src/fsm/',
       'src/tools/testing/',
       'src/web/server/cluster/',
@@ -243,9 +243,8 @@ export const SUBJECTS = {
     about: "the server, the client, simulated tabs, a faulty network, and the browser's APIs",
     budget: 300,
     covers: [
-      'src/features/commands/',
-      'src/features/sessions/',
-      'src/features/undo/',
+      'src/commands/',
+      'src/corrections/undo/',
       'src/query/',
       'src/storage/indexeddb/',
       'src/web/',
@@ -319,7 +318,7 @@ export const SUBJECTS = {
   seeds: {
     about: 'the usual seeds of the models that the stage models runs with fewer',
     budget: 150,
-    covers: ['src/features/', 'src/fsm/', 'src/projections/', 'src/tenants/', 'test/random/model/'],
+    covers: [...FEATURES, 'src/fsm/', 'src/projections/', 'src/tenants/', 'test/random/model/'],
     // The models that call `seedCount`. The others need all their seeds to reach their rare cases, or have few.
     steps: ['tests model test/random/model/{chains,nodes,releases,writers}/'],
   },
@@ -384,7 +383,7 @@ export const NIGHTLY = {
       `MEMOIR_SCENARIOS=databases tests integration ${WAITING} \
         test/integration/storage/{etcd/,jetstream/,restored-database,slow-link} \
         test/integration/store/{shared-store,failed-rebuilds} test/integration/scenarios/scenarios \
-        test/integration/features/{consumers/leased-consumers,subscriptions/jetstream-recipe}`,
+        test/integration/changes/{consumers/leased-consumers,subscriptions/jetstream-recipe}`,
     ],
   },
   previous: {

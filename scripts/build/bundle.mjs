@@ -26,7 +26,7 @@ const folderCodecByHost = {
 
 // Commands that run in clients import these from `memoir`. A bundler leaves the full store out only if it is in
 // another file.
-const timers = ['features/timers/schedule.ts', 'features/timers/list-timers.ts'];
+const timers = ['commands/timers/schedule.ts', 'commands/timers/list-timers.ts'];
 
 // Split by the entries that use each module, `memoir` would be some seventy files, and take longer to load. Each of
 // its modules goes into the first of these chunks whose sources reach it. Smaller programs need only early ones.

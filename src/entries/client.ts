@@ -15,4 +15,4 @@ export type { UniqueViolationData } from '../web/protocol/commands.js';
 export type { HistoryChange, RowHistoryOptions } from '../web/protocol/history.js';
 export type { UndoResult } from '../web/protocol/undo.js';
 export type { Problem } from '../web/protocol/problem.js';
-export type { ProblemReason } from '../features/sessions/outcomes.js';
+export type { ProblemReason } from '../commands/sessions/outcomes.js';

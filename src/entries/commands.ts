@@ -17,9 +17,9 @@ export type {
   RunMethod,
   UndoneCommand,
   Upcast,
-} from '../features/commands/command-types.js';
-export { commandOn, type DefineCommand, type DefineCommands } from '../features/commands/define-command.js';
-export { Rejection } from '../features/commands/rejection.js';
-export { sessionTables, type SessionTables } from '../features/commands/session-tables.js';
-export type { Caller, TraceContext, User } from '../features/sessions/caller.js';
+} from '../commands/command-types.js';
+export { commandOn, type DefineCommand, type DefineCommands } from '../commands/define-command.js';
+export { Rejection } from '../commands/rejection.js';
+export { sessionTables, type SessionTables } from '../commands/session-tables.js';
+export type { Caller, TraceContext, User } from '../commands/sessions/caller.js';
 export { readStale } from '../txn/reads/read-stale.js';

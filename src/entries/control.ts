@@ -14,4 +14,4 @@ export type {
   KeyedRow,
 } from '../tools/control/messages.js';
 export { changeConsumer, listConsumers } from '../tools/control/consumers.js';
-export type { ConsumerChange, ConsumerChangeReport } from '../features/consumers/consumer-types.js';
+export type { ConsumerChange, ConsumerChangeReport } from '../changes/consumers/consumer-types.js';

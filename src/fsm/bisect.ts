@@ -1,6 +1,6 @@
 import { equalPlain, MemoirError, type Tables } from '../core/facade.js';
 import { internalsOf, PAST, type ReadableStore } from '../store/facade.js';
-import type { Commands } from '../features/commands/command-types.js';
+import type { Commands } from '../commands/command-types.js';
 import type { Fsm } from './types.js';
 
 /** The point at which two replicas diverged. */

@@ -1,5 +1,5 @@
-import type { RejectionReason } from '../features/commands/rejection.js';
-import { optionalDetails, type CallResult } from '../features/commands/run-once.js';
+import type { RejectionReason } from '../commands/rejection.js';
+import { optionalDetails, type CallResult } from '../commands/run-once.js';
 import type { Answer } from './types.js';
 
 /** Rolls back the transaction of a duplicate or out-of-order call, because its batch needs a different `meta`. */

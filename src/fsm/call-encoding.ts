@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 
 import { valueCoder, type ValueCoder } from '../core/facade.js';
-import type { Call } from '../features/commands/run-once.js';
+import type { Call } from '../commands/run-once.js';
 
 /** The call in an entry, as canonical JSON whatever the codec of inputs is. See src/log/format/format.md. */
 export function callCoder(): ValueCoder<Call> {

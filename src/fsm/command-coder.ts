@@ -1,7 +1,7 @@
-import type { AnyCommand } from '../features/commands/command-types.js';
-import { callWithId } from '../features/commands/own-calls.js';
-import { Rejection } from '../features/commands/rejection.js';
-import type { Call } from '../features/commands/run-once.js';
+import type { AnyCommand } from '../commands/command-types.js';
+import { callWithId } from '../commands/own-calls.js';
+import { Rejection } from '../commands/rejection.js';
+import type { Call } from '../commands/run-once.js';
 import {
   checkInputSize,
   guarded,
@@ -14,7 +14,7 @@ import {
 import type { MachineSetup } from '../store/facade.js';
 import { callCoder } from './call-encoding.js';
 import { decodeCommand, encodeCommand, type EncodedCommand } from './command-encoding.js';
-import { CommandInputCoder } from '../features/commands/command-input.js';
+import { CommandInputCoder } from '../commands/command-input.js';
 import { DEFINITIONS, SETUP_COMMANDS } from './setup.js';
 
 export interface CommandCoderParts {

@@ -1,6 +1,6 @@
 import { createStore, type Projection, type TablesOf } from '../store/facade.js';
 import type { EventSchemas, NoEvents, Tables } from '../core/facade.js';
-import type { Commands } from '../features/commands/command-types.js';
+import type { Commands } from '../commands/command-types.js';
 import type { AnyFsmOptions, FsmOptions } from './fsm-options.js';
 import { planMachine } from './plan-machine.js';
 import { ReplicatedFsm } from './replicated-fsm.js';

@@ -1,7 +1,7 @@
 import { copyPlain, RECORDING, type Batch, type Meta, type Tables } from '../core/facade.js';
-import type { EntryInfo } from '../features/commands/command-types.js';
-import { NODE_USER, PLAIN_ID_PREFIX } from '../features/commands/own-calls.js';
-import type { PlainCall } from '../features/commands/run-once.js';
+import type { EntryInfo } from '../commands/command-types.js';
+import { NODE_USER, PLAIN_ID_PREFIX } from '../commands/own-calls.js';
+import type { PlainCall } from '../commands/run-once.js';
 import { internalsOf, smallerRecording, STORED_LAST_BATCH, type Store, type StoredRecording } from '../store/facade.js';
 
 export interface BatchOptions {

@@ -1,4 +1,4 @@
-import type { Commands, RecordingOptions } from '../features/commands/command-types.js';
+import type { Commands, RecordingOptions } from '../commands/command-types.js';
 import type { EventSchemas, NoEvents, Tables } from '../core/facade.js';
 import type { PreviousOptions, Projection, Sampling, StoreOptions, TablesOf } from '../store/facade.js';
 import type { OnInvalid } from './entry-applier.js';

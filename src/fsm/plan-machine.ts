@@ -13,7 +13,7 @@ import {
   show,
   type Tables,
 } from '../core/facade.js';
-import type { AnyCommand } from '../features/commands/command-types.js';
+import type { AnyCommand } from '../commands/command-types.js';
 import {
   DROP_UNDEFINED,
   MACHINE,

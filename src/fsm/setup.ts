@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 
 import type { Codec, Tables, Transaction } from '../core/facade.js';
-import type { Command, EntryInfo } from '../features/commands/command-types.js';
+import type { Command, EntryInfo } from '../commands/command-types.js';
 import type { MachineSetup } from '../store/facade.js';
 import { type Firing } from '../store/facade.js';
 

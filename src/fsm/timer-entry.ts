@@ -1,6 +1,6 @@
 import type { Meta } from '../core/facade.js';
-import type { EntryInfo } from '../features/commands/command-types.js';
-import { Rejection, rejectionReason } from '../features/commands/rejection.js';
+import type { EntryInfo } from '../commands/command-types.js';
+import { Rejection, rejectionReason } from '../commands/rejection.js';
 import type { Firing, MachineSetup } from '../store/facade.js';
 import { idOf, sortedMeta } from './entry-batch.js';
 import { FIRE_TIMER } from './setup.js';

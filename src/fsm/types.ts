@@ -1,4 +1,4 @@
-import type { AnswerOf, CallAnswer, Commands, InputOf } from '../features/commands/command-types.js';
+import type { AnswerOf, CallAnswer, Commands, InputOf } from '../commands/command-types.js';
 import type { EventSchemas, NoEvents, Tables } from '../core/facade.js';
 import type { CheckableStore, ForkMethod, ReadableStore } from '../store/facade.js';
 

@@ -1,7 +1,7 @@
 import { Subscription } from 'rxjs';
 
 import { checkOptions, equalPlain, MemoirError, onAbort, runSteps, show, type Tables } from '../core/facade.js';
-import { TIMEOUT_MS } from '../features/commands/own-calls.js';
+import { TIMEOUT_MS } from '../commands/own-calls.js';
 import { queryWork, workOnPast, type ReadableStore } from '../store/facade.js';
 import { checkIndex } from './entry-indexes.js';
 import type { Watched, WatchOptions } from './types.js';

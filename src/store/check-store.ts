@@ -1,6 +1,6 @@
 import { equalPlain } from '../codecs/values/equality.js';
-import { checkEngine } from '../features/consistency/check-engine.js';
-import { streamIndexOf } from '../features/events/stream-index.js';
+import { checkEngine } from '../engine/consistency/check-engine.js';
+import { streamIndexOf } from '../commands/events/stream-index.js';
 import { isCurrentIn } from '../log/system-catalog/projection-versions.js';
 import { checkProjection } from '../projections/checks/check-projection.js';
 import { skippedProjection } from '../projections/checks/skipped-projections.js';

@@ -1,8 +1,8 @@
 import type { Events } from '../codecs/definitions/event-types.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
 import type { ViewFacade } from '../engine/views/view.js';
-import type { Decider, FactOf } from '../features/events/decider.js';
-import type { DeciderState, DeciderStateOptions } from '../features/events/past-stream.js';
+import type { Decider, FactOf } from '../commands/events/decider.js';
+import type { DeciderState, DeciderStateOptions } from '../commands/events/past-stream.js';
 import type { Position } from '../log/position.js';
 import { runSteps } from '../platform/async/steps.js';
 import { checkOptions, MemoirError } from '../platform/errors.js';

@@ -1,13 +1,13 @@
 import { currentSchema } from '../codecs/evolution/current-schema.js';
-import { StoredMetadata } from '../features/encoding/stored-metadata.js';
+import { StoredMetadata } from '../snapshots/encoding/stored-metadata.js';
 import { adoptProjections } from '../projections/building/stored-projections.js';
-import { LoadedState, type LoadOptions } from '../features/snapshots/snapshot-loader.js';
-import type { VerifiedSnapshotFile } from '../features/snapshots/verified-snapshot.js';
+import { LoadedState, type LoadOptions } from '../snapshots/snapshot-loader.js';
+import type { VerifiedSnapshotFile } from '../snapshots/verified-snapshot.js';
 import type { LogKind } from '../engine/history/log-kind.js';
 import { Engine } from '../engine/tables/engine.js';
 import { commitToMemory, createFullParts, type FullParts } from './full-parts.js';
 import type { FullSettings } from './full-settings.js';
-import type { ReplacementState } from '../features/snapshots/read-state.js';
+import type { ReplacementState } from '../snapshots/read-state.js';
 
 /** Creates the parts of a store whose log is in memory, and loads its snapshot, if any. */
 export function createMemoryParts(settings: FullSettings, lineage = settings.lineage): FullParts {

@@ -4,9 +4,9 @@ import type { Observable } from 'rxjs';
 
 import type { Events } from '../codecs/definitions/event-types.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
-import type { ReadOptions } from '../features/past-states/past-types.js';
-import { queryWork, type PastWork, type PastWorkOptions } from '../features/past-states/read-at.js';
-import type { TimelineOptions, TimelinePoint } from '../features/past-states/timeline/timeline-types.js';
+import type { ReadOptions } from '../history/past-types.js';
+import { queryWork, type PastWork, type PastWorkOptions } from '../history/read-at.js';
+import type { TimelineOptions, TimelinePoint } from '../history/timeline/timeline-types.js';
 import type { Position } from '../log/position.js';
 import { runSteps, settled, type Steps } from '../platform/async/steps.js';
 import { checkOptions, MemoirError, show } from '../platform/errors.js';

@@ -12,9 +12,9 @@ import { limitOrDefault } from '../core/store-settings.js';
 import { checkPlan, settingsWith } from './opening/open-log.js';
 import { reopenErasedLog } from './replication/reopen-erased-log.js';
 import { withLoadedTables } from './replication/restricted-reads.js';
-import { decodeBatches } from '../features/encoding/stored-batches.js';
+import { decodeBatches } from '../snapshots/encoding/stored-batches.js';
 import type { FollowingOptions } from './types/following-store.js';
-import { loadHistory } from '../features/encoding/log-history.js';
+import { loadHistory } from '../snapshots/encoding/log-history.js';
 import type { NoTables, OptionalTables } from './types/options.js';
 
 /** Options of `readLog`. */

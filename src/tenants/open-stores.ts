@@ -1,6 +1,6 @@
 import type { Events, NoEvents } from '../codecs/definitions/event-types.js';
 import type { Tables } from '../codecs/definitions/table-types.js';
-import type { CheckedCommands, UncheckedCommands } from '../features/commands/command-types.js';
+import type { CheckedCommands, UncheckedCommands } from '../commands/command-types.js';
 import type { Projection, TablesOf } from '../projections/definition/projection-types.js';
 import type { FollowingStore } from '../store/types/following-store.js';
 import type { NoTables, OptionalTables } from '../store/types/options.js';

@@ -4,9 +4,9 @@
 import { currentSchema } from '../codecs/evolution/current-schema.js';
 import { schemaIncompatibilities } from '../codecs/evolution/incompatibilities.js';
 import { SchemaMapping } from '../codecs/evolution/schema-mapping.js';
-import { loadHistory } from '../features/encoding/log-history.js';
+import { loadHistory } from '../snapshots/encoding/log-history.js';
 import { newestIn, type ListedRelease } from '../codecs/schema-history/listed-release.js';
-import { unlessIncompatible } from '../features/release-order/refused-release.js';
+import { unlessIncompatible } from '../releases/release-order/refused-release.js';
 import type { FollowedLog, LogPlan } from '../log/byte-log.js';
 import { MemoirError, show } from '../platform/errors.js';
 import { commitToMemory } from '../store/full-parts.js';

@@ -6,7 +6,7 @@ import {
   type DescribedRelease,
   type ListedRelease,
 } from '../codecs/schema-history/listed-release.js';
-import { ReleaseOrder } from '../features/release-order/release-order.js';
+import { ReleaseOrder } from '../releases/release-order/release-order.js';
 import { lackedEffects, StrandedWork } from '../store/planning/waiting-work.js';
 import type { Catalog, ReleaseRecords } from './catalog.js';
 import { RecordedReleases, remarkText } from '../codecs/schema-history/release-records.js';

@@ -2,7 +2,7 @@ import { json } from '../codecs/json/json-codec.js';
 import { addUpgradingRelease } from '../codecs/schema-history/add-release.js';
 import { emptyHistory } from '../codecs/schema-history/schema-history.js';
 import { currentIn, type ListedRelease } from '../codecs/schema-history/listed-release.js';
-import { ReleaseOrder } from '../features/release-order/release-order.js';
+import { ReleaseOrder } from '../releases/release-order/release-order.js';
 import type { FollowedLog, LogPlan } from '../log/byte-log.js';
 import { schemaNotes } from '../log/format/schema-notes.js';
 import { MemoirError } from '../platform/errors.js';

@@ -1,12 +1,12 @@
 import { DELIVERIES_TABLE, TIMERS_TABLE } from '../codecs/schema/table-roles.js';
 import type { FoundHistory } from '../codecs/schema-history/releases.js';
-import { outboxTables, type DeliveryRow } from '../features/effects/outbox-tables.js';
-import { loadHistory } from '../features/encoding/log-history.js';
+import { outboxTables, type DeliveryRow } from '../changes/effects/outbox-tables.js';
+import { loadHistory } from '../snapshots/encoding/log-history.js';
 import type { ListedRelease } from '../codecs/schema-history/listed-release.js';
-import { releaseOfStore } from '../features/release-order/release-of-store.js';
-import { LEFT_PREFIX } from '../features/events/stored-event.js';
-import type { TimerRow } from '../features/timers/timer-row.js';
-import { timersTable } from '../features/timers/timer-table.js';
+import { releaseOfStore } from '../releases/release-order/release-of-store.js';
+import { LEFT_PREFIX } from '../commands/events/stored-event.js';
+import type { TimerRow } from '../commands/timers/timer-row.js';
+import { timersTable } from '../commands/timers/timer-table.js';
 import type { FollowedLog, LogPlan } from '../log/byte-log.js';
 import { effectsWithMissedEvents } from '../log/system-catalog/missed-events.js';
 import { commitToMemory, type FullParts } from '../store/full-parts.js';

@@ -1,6 +1,6 @@
 import type { Tables } from '../../core/facade.js';
-import type { EncodedCall } from '../../features/commands/command-runner.js';
-import type { Call } from '../../features/commands/run-once.js';
+import type { EncodedCall } from '../../commands/command-runner.js';
+import type { Call } from '../../commands/run-once.js';
 import type { ReadableStore } from '../../store/facade.js';
 import type { NodeHost } from './node-host.js';
 import type { BuiltInInput, CallOutcome, CheckedInput } from './requests/calls.js';

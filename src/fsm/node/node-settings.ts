@@ -1,5 +1,5 @@
 import { checkOptionNames, MemoirError, platform, show, type LogPlan, type Tables } from '../../core/facade.js';
-import type { Commands } from '../../features/commands/command-types.js';
+import type { Commands } from '../../commands/command-types.js';
 import {
   checkRequiredOptions,
   DEFAULT_KEEP,

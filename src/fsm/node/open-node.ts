@@ -1,5 +1,5 @@
 import { detached, type EventSchemas, type NoEvents, type Tables } from '../../core/facade.js';
-import type { Commands } from '../../features/commands/command-types.js';
+import type { Commands } from '../../commands/command-types.js';
 import type { Projection, TablesOf } from '../../store/facade.js';
 import type { Consensus } from './consensus.js';
 import { NodeHost } from './node-host.js';

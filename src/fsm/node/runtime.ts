@@ -1,5 +1,5 @@
 import { Cancellation, nodeVersion, onAbort, platform, startTimer, type Abort } from '../../core/facade.js';
-import { checkCallLimits, TIMEOUT_MS } from '../../features/commands/own-calls.js';
+import { checkCallLimits, TIMEOUT_MS } from '../../commands/own-calls.js';
 import type { RequestOptions } from './node-types.js';
 
 /** The hidden option of `openNode` that lets a simulation replace the `Runtime`. */

@@ -1,6 +1,6 @@
 // Up to memoir 0.13, an erasure in a cluster started a new lineage. These records let readers continue across it.
 // They are separate from those of recoveries, because a node must not take the old lineage's files for its own. See
-// src/features/erasure/README.md#erased-lineages.
+// src/corrections/erasure/README.md#erased-lineages.
 
 import { binarySearch } from '../../platform/collections/binary-search.js';
 import { isSameLog } from '../lineage.js';

@@ -6,7 +6,7 @@
 // - A release that lacks the table can save its rows in a form that the next one cannot read.
 // - This release ignores the changes that it cannot read.
 //
-// A replay across such a batch gives wrong rows. See src/features/past-states/README.md#the-recorded-past.
+// A replay across such a batch gives wrong rows. See src/history/README.md#the-recorded-past.
 
 import type { SchemaMapping } from '../../codecs/evolution/schema-mapping.js';
 import { rootIdentityOf } from '../../codecs/schema-history/resolved-definition.js';

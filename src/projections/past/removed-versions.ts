@@ -1,5 +1,5 @@
 // Where an erasure has removed versions of a projection's rows, the log has no rows, so its changes look like deletions
-// and inserts. Row histories are refused there. See src/features/erasure/README.md#recorded-row-versions.
+// and inserts. Row histories are refused there. See src/corrections/erasure/README.md#recorded-row-versions.
 
 import type { AnyRowChange } from '../../engine/history/row-history.js';
 import type { OffsetRange } from '../../log/history/archive.js';

@@ -23,7 +23,7 @@ type States = readonly [from: number, to: number];
 
 /**
  * Tells a replay from which states it reaches the recorded rows of projections. See
- * src/features/past-states/README.md#the-recorded-past.
+ * src/history/README.md#the-recorded-past.
  */
 export class Replays {
   /** The offset of the last reload, or 0. The discontinuities up to there may be unknown. */

@@ -1,6 +1,6 @@
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { TablesWithUnknownFields } from '../../codecs/evolution/unknown-fields.js';
-import { snapshotLayoutFor } from '../../features/encoding/encoding-feature.js';
+import { snapshotLayoutFor } from '../../snapshots/encoding/encoding-feature.js';
 import type { ByteLog, LogEntry, ReadableLog } from '../../log/byte-log.js';
 import { binarySearch } from '../../platform/collections/binary-search.js';
 import { MemoirError } from '../../platform/errors.js';
@@ -8,11 +8,11 @@ import type { Pacer } from '../../platform/scheduling/pacer.js';
 import { TimeSlice } from '../../platform/scheduling/time-slices.js';
 import { platform } from '../../platform/platform.js';
 import { PinnedView } from '../../engine/views/view.js';
-import { Snapshot } from '../../features/snapshots/snapshot.js';
+import { Snapshot } from '../../snapshots/snapshot.js';
 import { definitionsOf } from '../../engine/tables/engine-definitions.js';
 import { Engine } from '../../engine/tables/engine.js';
 import type { FullParts } from '../full-parts.js';
-import { readState } from '../../features/snapshots/read-state.js';
+import { readState } from '../../snapshots/read-state.js';
 import { bytesBetween, spacingFor, type LogSizes, type SizedSnapshot } from '../../log/retention/kept-snapshots.js';
 import { runSteps } from '../../platform/async/steps.js';
 

@@ -1,4 +1,4 @@
-import type { RunDecoder } from '../../features/encoding/stored-batches.js';
+import type { RunDecoder } from '../../snapshots/encoding/stored-batches.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { BatchSelection } from '../../log/history/batch-selection.js';
 import type { EntryRun } from '../../log/stored/entry-run.js';

@@ -1,5 +1,5 @@
 import { sizeOf } from '../../codecs/values/plain-data.js';
-import { streamIndexOf } from '../../features/events/stream-index.js';
+import { streamIndexOf } from '../../commands/events/stream-index.js';
 import {
   offsetsIn,
   type BatchReader,

@@ -1,11 +1,11 @@
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import { tableLabel } from '../../codecs/values/state-hash.js';
 import { adoptProjections } from '../../projections/building/stored-projections.js';
-import { paced } from '../../features/past-states/loader/state-sources.js';
-import { checkUniqueKeys, type ReplacementState } from '../../features/snapshots/read-state.js';
-import { LoadedState } from '../../features/snapshots/snapshot-loader.js';
-import { verifySnapshot, type VerifiedSnapshotFile } from '../../features/snapshots/verified-snapshot.js';
-import { hashRows } from '../../features/state-hashes/rows-hash.js';
+import { paced } from '../../history/loader/state-sources.js';
+import { checkUniqueKeys, type ReplacementState } from '../../snapshots/read-state.js';
+import { LoadedState } from '../../snapshots/snapshot-loader.js';
+import { verifySnapshot, type VerifiedSnapshotFile } from '../../snapshots/verified-snapshot.js';
+import { hashRows } from '../../snapshots/state-hashes/rows-hash.js';
 import type { Pacer } from '../../platform/scheduling/pacer.js';
 import { platform } from '../../platform/platform.js';
 import { settled, type Steps } from '../../platform/async/steps.js';

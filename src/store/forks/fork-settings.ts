@@ -1,8 +1,8 @@
 import type { Events } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
 import { CURRENT_RULES, type OutcomeRules } from '../../core/outcome-rules.js';
-import { SkippedEvents } from '../../features/encoding/skipped-events.js';
-import { DROP_UNDEFINED, MACHINE, type MachineSettings } from '../../features/state-machines/machine-settings.js';
+import { SkippedEvents } from '../../snapshots/encoding/skipped-events.js';
+import { DROP_UNDEFINED, MACHINE, type MachineSettings } from '../state-machines/machine-settings.js';
 import { lineageOfCopy } from '../../log/lineage.js';
 import { invalidDefinition as invalid, MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';

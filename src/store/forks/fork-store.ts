@@ -1,10 +1,10 @@
 import type { Events } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
-import { FORK_LINK, type ForkLink, type HasForkLink } from '../../features/merge/fork-link.js';
-import { LookAhead } from '../../features/merge/look-ahead.js';
-import type { Snapshot } from '../../features/snapshots/snapshot.js';
-import { commandOfTimer } from '../../features/timers/timer-row.js';
-import type { FiredTimers } from '../../features/timers/timer-types.js';
+import { FORK_LINK, type ForkLink, type HasForkLink } from '../../corrections/merge/fork-link.js';
+import { LookAhead } from '../../corrections/merge/look-ahead.js';
+import type { Snapshot } from '../../snapshots/snapshot.js';
+import { commandOfTimer } from '../../commands/timers/timer-row.js';
+import type { FiredTimers } from '../../commands/timers/timer-types.js';
 import type { LogPlan } from '../../log/byte-log.js';
 import type { Position } from '../../log/position.js';
 import { MemoirError, show } from '../../platform/errors.js';

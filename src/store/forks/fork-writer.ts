@@ -1,4 +1,4 @@
-import { StoredMetadata } from '../../features/encoding/stored-metadata.js';
+import { StoredMetadata } from '../../snapshots/encoding/stored-metadata.js';
 import { definitionsOf } from '../../engine/tables/engine-definitions.js';
 import { Engine } from '../../engine/tables/engine.js';
 import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';

@@ -1,4 +1,4 @@
-import { streamIndexOf } from '../../features/events/stream-index.js';
+import { streamIndexOf } from '../../commands/events/stream-index.js';
 import type { ArchivedStream, EventLocation, FoundEvent } from '../../log/history/archive.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { MemoryLog } from '../../log/memory/memory-log.js';

@@ -1,4 +1,4 @@
-import type { MetadataContent } from '../../features/encoding/stored-metadata.js';
+import type { MetadataContent } from '../../snapshots/encoding/stored-metadata.js';
 import type { BatchToUndo, OffsetRange } from '../../log/history/archive.js';
 import type { RememberedId } from '../../log/batch.js';
 import { revertStreams } from '../../log/events/forgotten-streams.js';

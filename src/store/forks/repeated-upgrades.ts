@@ -1,6 +1,6 @@
 import { hasName, type Identity } from '../../codecs/schema-history/schema-history.js';
 import type { Shape } from '../../codecs/shapes/shape.js';
-import type { UpgradeDefinition } from '../../features/upgrades/upgrade.js';
+import type { UpgradeDefinition } from '../../releases/data-upgrades/upgrade.js';
 import { upgradeStatus } from '../../log/system-catalog/upgrade-progress.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { FullParts } from '../full-parts.js';

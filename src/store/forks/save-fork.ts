@@ -1,6 +1,6 @@
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
-import { batchFormatFor } from '../../features/encoding/encoding-feature.js';
-import { SlicedRead } from '../../features/past-states/sliced-read.js';
+import { batchFormatFor } from '../../snapshots/encoding/encoding-feature.js';
+import { SlicedRead } from '../../history/sliced-read.js';
 import { offsetsIn, type OffsetRange } from '../../log/history/archive.js';
 import type { ByteLog, LogPlan } from '../../log/byte-log.js';
 import { lineageOfCopy } from '../../log/lineage.js';

@@ -1,11 +1,11 @@
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import type { TablesWithUnknownFields } from '../../codecs/evolution/unknown-fields.js';
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
-import { snapshotLayoutFor } from '../../features/encoding/encoding-feature.js';
-import type { MetadataContent } from '../../features/encoding/stored-metadata.js';
-import { isUnreadable } from '../../features/past-states/loader/state-sources.js';
-import { readState } from '../../features/snapshots/read-state.js';
-import { Snapshot } from '../../features/snapshots/snapshot.js';
+import { snapshotLayoutFor } from '../../snapshots/encoding/encoding-feature.js';
+import type { MetadataContent } from '../../snapshots/encoding/stored-metadata.js';
+import { isUnreadable } from '../../history/loader/state-sources.js';
+import { readState } from '../../snapshots/read-state.js';
+import { Snapshot } from '../../snapshots/snapshot.js';
 import type { ReadableLog } from '../../log/byte-log.js';
 import { forgetVersion } from '../../log/system-catalog/projection-versions.js';
 import { isCounter } from '../../log/system-catalog/timers.js';

@@ -1,4 +1,4 @@
-import { NO_LIMITS } from '../../features/effects/outbox-change.js';
+import { NO_LIMITS } from '../../changes/effects/outbox-change.js';
 import { changeOf } from '../../txn/writes/row-change.js';
 import type { AnyChange, Meta } from '../../log/batch.js';
 import type { BatchSequences } from '../../log/system-catalog/sequences.js';

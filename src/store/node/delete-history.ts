@@ -1,4 +1,4 @@
-import type { NamedConsumers } from '../../features/consumers/named-consumers.js';
+import type { NamedConsumers } from '../../changes/consumers/named-consumers.js';
 import { inFutureError } from '../../log/position.js';
 import type { FullParts } from '../full-parts.js';
 import type { DurableWriter } from '../writers/durable-writer.js';

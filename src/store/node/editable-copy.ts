@@ -1,6 +1,6 @@
-import { eraseRow } from '../../features/erasure/erase-row.js';
-import type { ErasureReceipt } from '../../features/erasure/erasure-types.js';
-import type { ErasableMirror } from '../../features/erasure/storage/mirrors.js';
+import { eraseRow } from '../../corrections/erasure/erase-row.js';
+import type { ErasureReceipt } from '../../corrections/erasure/erasure-types.js';
+import type { ErasableMirror } from '../../corrections/erasure/storage/mirrors.js';
 import type { LogPlan } from '../../log/byte-log.js';
 import type { FolderCopy } from '../../log/stored/node-log.js';
 import { indexBaseIn, indexBaseSequences } from '../../log/system-catalog/index-base.js';

@@ -4,11 +4,11 @@
 import type { Row } from '../../codecs/definitions/index-definition.js';
 import { COMMAND_IDS, OUTCOMES } from '../../codecs/schema/table-roles.js';
 import { equalPlain } from '../../codecs/values/equality.js';
-import type { StoredOutcome } from '../../features/commands/session-tables.js';
-import { forEachInSlices } from '../../features/erasure/storage/history.js';
-import { SlicedRead } from '../../features/past-states/sliced-read.js';
+import type { StoredOutcome } from '../../commands/session-tables.js';
+import { forEachInSlices } from '../../corrections/erasure/storage/history.js';
+import { SlicedRead } from '../../history/sliced-read.js';
 import { changeOf } from '../../txn/writes/row-change.js';
-import { ERASED_DIGEST } from '../../features/sessions/outcomes.js';
+import { ERASED_DIGEST } from '../../commands/sessions/outcomes.js';
 import { createBatch, type AnyBatch } from '../../log/batch.js';
 import type { FullParts } from '../full-parts.js';
 

@@ -2,7 +2,7 @@
 
 import { json } from '../../codecs/json/json-codec.js';
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
-import { entriesFrom } from '../../features/encoding/entries-from.js';
+import { entriesFrom } from '../../snapshots/encoding/entries-from.js';
 import type { ConsumerPosition } from '../../log/byte-log.js';
 import { readSnapshotHeader } from '../../log/format/snapshot-decoder.js';
 import {

@@ -3,10 +3,10 @@ import type {
   ConsumerRegistry,
   ConsumerRequest,
   PositionEdit,
-} from '../../features/consumers/consumer-registry.js';
-import type { LeaseLog } from '../../features/consumers/leases/lease-log.js';
-import { LeasedConsumers } from '../../features/consumers/leases/leased-consumers.js';
-import type { NamedConsumers } from '../../features/consumers/named-consumers.js';
+} from '../../changes/consumers/consumer-registry.js';
+import type { LeaseLog } from '../../changes/consumers/leases/lease-log.js';
+import { LeasedConsumers } from '../../changes/consumers/leases/leased-consumers.js';
+import type { NamedConsumers } from '../../changes/consumers/named-consumers.js';
 import type { ConsumerPosition } from '../../log/byte-log.js';
 import { positionOf, type ConsumerRecords } from '../../storage/blocks/block-positions.js';
 import type { FullParts } from '../full-parts.js';

@@ -1,4 +1,4 @@
-import { TIMEOUT_MS } from '../../features/commands/own-calls.js';
+import { TIMEOUT_MS } from '../../commands/own-calls.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { CommitQueue } from '../../txn/commit/commit-queue.js';
 import type { HeadConfirmation } from '../../txn/commit/log-sharing.js';

@@ -3,8 +3,8 @@
 import type { Releases } from '../../codecs/schema-history/releases.js';
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import { equalPlain } from '../../codecs/values/equality.js';
-import { checkReferencesInSlices } from '../../features/references/check-stored-references.js';
-import { pendingUpgrades } from '../../features/upgrades/pending-upgrades.js';
+import { checkReferencesInSlices } from '../../constraints/references/check-stored-references.js';
+import { pendingUpgrades } from '../../releases/data-upgrades/pending-upgrades.js';
 import type { ArchivedLog } from '../archive/log-archive.js';
 import { commitToMemory, type FullParts } from '../full-parts.js';
 import { checkData } from '../opening/phases.js';

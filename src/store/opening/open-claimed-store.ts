@@ -1,4 +1,4 @@
-import type { OutboxProcessor } from '../../features/effects/outbox-processor.js';
+import type { OutboxProcessor } from '../../changes/effects/outbox-processor.js';
 import type { LogPlan } from '../../log/byte-log.js';
 import { OPEN_CLAIMED, type ClaimedPlan } from '../../log/stored/claimed-plan.js';
 import type { FullSettings } from '../full-settings.js';

@@ -1,11 +1,11 @@
 // The steps that several kinds of store share when they open. ../README.md lists the phases that they belong to.
 
-import { StoredMetadata } from '../../features/encoding/stored-metadata.js';
-import { forEachInSlices } from '../../features/erasure/storage/history.js';
-import { checkFinalRows, checkPastValues, checkRows } from '../../features/schema-changes/check-rows.js';
-import { dropSnapshotsAfterHead } from '../../features/snapshots/newest-snapshot.js';
-import { LateWrites } from '../../features/upgrades/late-writes.js';
-import { pendingUpgrades } from '../../features/upgrades/pending-upgrades.js';
+import { StoredMetadata } from '../../snapshots/encoding/stored-metadata.js';
+import { forEachInSlices } from '../../corrections/erasure/storage/history.js';
+import { checkFinalRows, checkPastValues, checkRows } from '../../releases/schema-changes/check-rows.js';
+import { dropSnapshotsAfterHead } from '../../snapshots/newest-snapshot.js';
+import { LateWrites } from '../../releases/data-upgrades/late-writes.js';
+import { pendingUpgrades } from '../../releases/data-upgrades/pending-upgrades.js';
 import type { ByteLog, LogPlan, ReadableLog } from '../../log/byte-log.js';
 import { platform } from '../../platform/platform.js';
 import { CommitQueue, type CommitQueueParts } from '../../txn/commit/commit-queue.js';

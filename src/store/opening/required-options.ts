@@ -1,7 +1,7 @@
 // The options that a program must state before it writes to a stored log. A reader deletes no history and runs no
 // effects, so it needs none of them.
 
-import { requireEnvironmentFor } from '../../features/effects/environment.js';
+import { requireEnvironmentFor } from '../../changes/effects/environment.js';
 import type { LogPlan } from '../../log/byte-log.js';
 import { invalidDefinition, type MemoirError } from '../../platform/errors.js';
 import type { FullSettings } from '../full-settings.js';

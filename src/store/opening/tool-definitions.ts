@@ -8,8 +8,8 @@ import { allIdentities, type SchemaHistory } from '../../codecs/schema-history/s
 import type { StoreSchema } from '../../codecs/schema/store-schema.js';
 import { systemTable } from '../../codecs/schema/table-roles.js';
 import { equalPlain } from '../../codecs/values/equality.js';
-import { newestStoredSchema } from '../../features/encoding/log-history.js';
-import { pendingUpgrades } from '../../features/upgrades/pending-upgrades.js';
+import { newestStoredSchema } from '../../snapshots/encoding/log-history.js';
+import { pendingUpgrades } from '../../releases/data-upgrades/pending-upgrades.js';
 import type { ReadableLog } from '../../log/byte-log.js';
 import { currentProjections, isCurrentIn } from '../../log/system-catalog/projection-versions.js';
 import { MemoirError } from '../../platform/errors.js';

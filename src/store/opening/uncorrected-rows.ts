@@ -2,7 +2,7 @@ import type { Row } from '../../codecs/definitions/index-definition.js';
 import type { Key } from '../../codecs/keys/key.js';
 import { equalPlain } from '../../codecs/values/equality.js';
 import type { Engine } from '../../engine/tables/engine.js';
-import { keyId } from '../../features/erasure/targets/erasure-plan.js';
+import { keyId } from '../../corrections/erasure/targets/erasure-plan.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { MemoirError, show } from '../../platform/errors.js';
 

@@ -1,5 +1,5 @@
-import { approximateBytes } from '../../features/encoding/stored-batches.js';
-import type { Correction } from '../../features/erasure/refolding/follower-erasure.js';
+import { approximateBytes } from '../../snapshots/encoding/stored-batches.js';
+import type { Correction } from '../../corrections/erasure/refolding/follower-erasure.js';
 import type { AnyBatch, AnyChange } from '../../log/batch.js';
 import { parkedSequences } from '../../log/system-catalog/parked-batches.js';
 import type { MemoirError } from '../../platform/errors.js';

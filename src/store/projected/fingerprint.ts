@@ -3,9 +3,9 @@
 // See src/projections/README.md#background-projections.
 
 import { hash128 } from '../../codecs/bytes/hash128.js';
-import { SlicedRead } from '../../features/past-states/sliced-read.js';
+import { SlicedRead } from '../../history/sliced-read.js';
 import type { AnyBatch } from '../../log/batch.js';
-import type { VerifiedSnapshotFile } from '../../features/snapshots/verified-snapshot.js';
+import type { VerifiedSnapshotFile } from '../../snapshots/verified-snapshot.js';
 import { fingerprintIn, NO_FINGERPRINT } from '../../log/system-catalog/fingerprints.js';
 import { MemoirError } from '../../platform/errors.js';
 import { ParentArchive } from '../forks/parent-archive.js';

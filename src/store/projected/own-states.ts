@@ -4,7 +4,7 @@ import { StateHash } from '../../codecs/values/state-hash.js';
 import { copyRows } from '../../engine/tables/copy-rows.js';
 import { definitionsOf } from '../../engine/tables/engine-definitions.js';
 import { Engine } from '../../engine/tables/engine.js';
-import { hashRows } from '../../features/state-hashes/rows-hash.js';
+import { hashRows } from '../../snapshots/state-hashes/rows-hash.js';
 import { NO_FINGERPRINT } from '../../log/system-catalog/fingerprints.js';
 import { runSteps } from '../../platform/async/steps.js';
 import { platform } from '../../platform/platform.js';

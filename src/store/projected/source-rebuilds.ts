@@ -2,9 +2,9 @@
 // See src/projections/README.md#background-projections.
 
 import { applyChange } from '../../engine/tables/apply-batch.js';
-import type { Correction, FollowerErasures } from '../../features/erasure/refolding/follower-erasure.js';
-import { isErasing, stampWithSources, whenNotErasing } from '../../features/erasure/refolding/followers.js';
-import { forEachInSlices } from '../../features/erasure/storage/history.js';
+import type { Correction, FollowerErasures } from '../../corrections/erasure/refolding/follower-erasure.js';
+import { isErasing, stampWithSources, whenNotErasing } from '../../corrections/erasure/refolding/followers.js';
+import { forEachInSlices } from '../../corrections/erasure/storage/history.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { projectionStatus, versionEntry } from '../../log/system-catalog/projection-versions.js';
 import { compactedError } from '../../log/position.js';

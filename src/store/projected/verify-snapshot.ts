@@ -1,8 +1,8 @@
 // A background projection that resumes from a snapshot is served only after this process has computed the same rows.
 // See src/projections/README.md#background-projections.
 
-import { stampWithSources } from '../../features/erasure/refolding/followers.js';
-import { SlicedRead } from '../../features/past-states/sliced-read.js';
+import { stampWithSources } from '../../corrections/erasure/refolding/followers.js';
+import { SlicedRead } from '../../history/sliced-read.js';
 import { checked, runSteps } from '../../platform/async/steps.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';

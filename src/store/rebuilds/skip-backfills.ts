@@ -3,7 +3,7 @@
 
 import { currentSchema } from '../../codecs/evolution/current-schema.js';
 import type { StoreWriter } from '../../core/store-writer.js';
-import { newestStoredSchema } from '../../features/encoding/log-history.js';
+import { newestStoredSchema } from '../../snapshots/encoding/log-history.js';
 import type { ReadableLog } from '../../log/byte-log.js';
 import { keepReaders, markSkipped, refuseLostRows } from '../../projections/building/skip-backfill.js';
 import { endRebuild } from '../../projections/projection-rebuilder.js';

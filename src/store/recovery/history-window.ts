@@ -1,5 +1,5 @@
-import type { NamedConsumers } from '../../features/consumers/named-consumers.js';
-import type { RecoveredState } from '../../features/snapshots/recovered-state.js';
+import type { NamedConsumers } from '../../changes/consumers/named-consumers.js';
+import type { RecoveredState } from '../../snapshots/recovered-state.js';
 import { oldestRetained } from '../../log/position.js';
 import { DEFAULT_KEEP } from '../../log/retention/retention-options.js';
 import { platform } from '../../platform/platform.js';

@@ -1,9 +1,9 @@
 // An open store reads its log again. Both ways must give the rows and sequences that opening the log gives.
 
-import { loadHistory } from '../../features/encoding/log-history.js';
-import { logReadOptions, readBatches } from '../../features/encoding/stored-batches.js';
-import { endReading, recoverHead, replacementOf, type ReplacementState } from '../../features/snapshots/read-state.js';
-import type { RecoveredState } from '../../features/snapshots/recovered-state.js';
+import { loadHistory } from '../../snapshots/encoding/log-history.js';
+import { logReadOptions, readBatches } from '../../snapshots/encoding/stored-batches.js';
+import { endReading, recoverHead, replacementOf, type ReplacementState } from '../../snapshots/read-state.js';
+import type { RecoveredState } from '../../snapshots/recovered-state.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { ReadableLog } from '../../log/byte-log.js';
 import type { ProjectionPast } from '../../projections/past/projection-past.js';

@@ -1,6 +1,6 @@
 import { ByteReader } from '../../codecs/bytes/byte-reader.js';
 import { isRowMismatch } from '../../codecs/evolution/row-converter.js';
-import type { StoredBatch } from '../../features/encoding/stored-batches.js';
+import type { StoredBatch } from '../../snapshots/encoding/stored-batches.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { readBatchHead } from '../../log/format/batch-coder.js';
 import type { FullParts } from '../full-parts.js';

@@ -1,10 +1,10 @@
-import type { StoredMetadata } from '../../features/encoding/stored-metadata.js';
+import type { StoredMetadata } from '../../snapshots/encoding/stored-metadata.js';
 import { assert } from '../../platform/assert.js';
 import { MemoirError } from '../../platform/errors.js';
 import type { AnyBatch } from '../../log/batch.js';
 import type { Engine } from '../../engine/tables/engine.js';
 import { applyBatch, withReplacedRows } from '../../engine/tables/apply-batch.js';
-import { approximateBytes } from '../../features/encoding/stored-batches.js';
+import { approximateBytes } from '../../snapshots/encoding/stored-batches.js';
 import { withLeftOverRows } from '../../projections/building/whole-rebuild.js';
 import type { Committer } from '../../txn/commit/committer.js';
 import type { TransactionRunner } from '../../txn/transaction-runner.js';

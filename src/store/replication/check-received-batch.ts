@@ -9,7 +9,7 @@ import { createBatch, kindOf, type AnyBatch, type AnyChange, type AnyEvent, type
 import { NO_EVENTS } from '../../log/format/batch-coder.js';
 import type { Engine } from '../../engine/tables/engine.js';
 import { checkNextOffset } from './batch-applier.js';
-import { refusal, type EventDefinitions } from '../../features/events/emitted-events.js';
+import { refusal, type EventDefinitions } from '../../commands/events/emitted-events.js';
 
 /** The store that receives the batch. */
 export interface ReceivingStore {

@@ -1,7 +1,7 @@
 import type { BlockLog } from '../../storage/blocks/block-log.js';
 import { LogMoved } from '../../log/stored/log-moved.js';
 import { MemoirError } from '../../platform/errors.js';
-import type { ErasureLog } from '../../features/erasure/storage/erasure-log.js';
+import type { ErasureLog } from '../../corrections/erasure/storage/erasure-log.js';
 import { isOutdatedRead, type BlockReceiver } from './block-receiver.js';
 
 /** The most attempts at an erasure while other processes erase, restore or compact the log. */

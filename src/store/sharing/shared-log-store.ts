@@ -2,11 +2,11 @@ import type { Observable } from 'rxjs';
 
 import type { Events } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
-import { isDryRun } from '../../features/merge/run-merge.js';
-import type { FiredTimers } from '../../features/timers/timer-types.js';
-import { trackWrite } from '../../features/effects/handler-transactions.js';
-import { isRange } from '../../features/undo/undo-range.js';
-import type { UndoTarget } from '../../features/undo/undo-types.js';
+import { isDryRun } from '../../corrections/merge/run-merge.js';
+import type { FiredTimers } from '../../commands/timers/timer-types.js';
+import { trackWrite } from '../../changes/effects/handler-transactions.js';
+import { isRange } from '../../corrections/undo/undo-range.js';
+import type { UndoTarget } from '../../corrections/undo/undo-types.js';
 import type { Position } from '../../log/position.js';
 import type { AnyBody } from '../../txn/transaction-runner.js';
 import { REQUIRE_CONFIRMATION, type SharedInternals } from '../internals.js';

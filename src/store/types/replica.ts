@@ -1,7 +1,7 @@
 import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
 import type { Batch } from '../../log/batch.js';
-import type { ReadSnapshotOptions, VerifiedSnapshot } from '../../features/snapshots/verified-snapshot.js';
+import type { ReadSnapshotOptions, VerifiedSnapshot } from '../../snapshots/verified-snapshot.js';
 import type { StoreOptions } from './options.js';
 import type { CheckableStore, ReadableStore } from './readable-store.js';
 import type { ForkMethod } from './writable-store.js';

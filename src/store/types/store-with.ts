@@ -1,8 +1,8 @@
 import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
 import type { Outcome } from '../../core/store-types.js';
-import type { AsyncBody, AsyncTransactOptions } from '../../features/async-transactions/async-types.js';
-import type { UndoableResult, Undone, UndoOptions } from '../../features/undo/undo-types.js';
+import type { AsyncBody, AsyncTransactOptions } from '../../commands/async-transactions/async-types.js';
+import type { UndoableResult, Undone, UndoOptions } from '../../corrections/undo/undo-types.js';
 import type { Batch } from '../../log/batch.js';
 import type { Position } from '../../log/position.js';
 import type { Appended, Body, Repeated, Transaction, TransactOptions, Unchanged } from '../../txn/transaction-types.js';

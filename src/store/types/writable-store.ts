@@ -1,28 +1,28 @@
-import type { ConsumeMethod, NamedConsumerMethods } from '../../features/consumers/consumer-types.js';
+import type { ConsumeMethod, NamedConsumerMethods } from '../../changes/consumers/consumer-types.js';
 import type { IndexesOf, IndexSpec, RowOf, Table, Tables } from '../../codecs/definitions/table-types.js';
 import type { Events, NoEvents } from '../../codecs/definitions/event-types.js';
-import type { Block, Policy } from '../../features/consumers/backpressure.js';
-import type { CheckedCommands, RunMethod, UncheckedCommands } from '../../features/commands/command-types.js';
+import type { Block, Policy } from '../../changes/consumers/backpressure.js';
+import type { CheckedCommands, RunMethod, UncheckedCommands } from '../../commands/command-types.js';
 import type { Position } from '../../log/position.js';
-import type { VerifiedSnapshot } from '../../features/snapshots/verified-snapshot.js';
-import type { StoreEffects } from '../../features/effects/control-types.js';
+import type { VerifiedSnapshot } from '../../snapshots/verified-snapshot.js';
+import type { StoreEffects } from '../../changes/effects/control-types.js';
 import type { CoreStore, TransactMethods, WriteMethods } from '../../core/store-types.js';
 import type { ForkOptions, RestoreOptions, StoreOptions } from './options.js';
 import type { CheckableStore } from './readable-store.js';
 import type { Rebuilding } from '../../projections/rebuild-types.js';
-import type { AddIndexOptions } from '../../features/schema-changes/schema-changes.js';
+import type { AddIndexOptions } from '../../releases/schema-changes/schema-changes.js';
 import type {
   NewName,
   One,
   WithIndex,
   WithoutIndex,
   WithTable,
-} from '../../features/schema-changes/schema-change-types.js';
-import type { AsyncTransactMethod } from '../../features/async-transactions/async-types.js';
-import type { EraseMethod } from '../../features/erasure/erasure-types.js';
-import type { MergeMethod } from '../../features/merge/merge-types.js';
-import type { UndoMethod } from '../../features/undo/undo-types.js';
-import type { FiredTimers } from '../../features/timers/timer-types.js';
+} from '../../releases/schema-changes/schema-change-types.js';
+import type { AsyncTransactMethod } from '../../commands/async-transactions/async-types.js';
+import type { EraseMethod } from '../../corrections/erasure/erasure-types.js';
+import type { MergeMethod } from '../../corrections/merge/merge-types.js';
+import type { UndoMethod } from '../../corrections/undo/undo-types.js';
+import type { FiredTimers } from '../../commands/timers/timer-types.js';
 import type { Projection, TablesOf } from '../../projections/definition/projection-types.js';
 import type { Abort } from '../../platform/async/abort.js';
 import type { LogPlan } from '../../log/byte-log.js';

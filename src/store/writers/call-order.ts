@@ -6,7 +6,7 @@
 // - A call that has missed old data blocks all attempts until that is loaded, and waits here with its place. If the
 //   log cannot be reached, the calls that have waited meanwhile fail at their first miss, so timeouts do not add up.
 
-import type { OldData } from '../../features/past-states/old-data.js';
+import type { OldData } from '../../history/old-data.js';
 import { detached } from '../../platform/async/async-context.js';
 import type { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';

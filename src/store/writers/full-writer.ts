@@ -1,5 +1,5 @@
-import type { ErasureLog } from '../../features/erasure/storage/erasure-log.js';
-import type { VerifiedSnapshot } from '../../features/snapshots/verified-snapshot.js';
+import type { ErasureLog } from '../../corrections/erasure/storage/erasure-log.js';
+import type { VerifiedSnapshot } from '../../snapshots/verified-snapshot.js';
 import type { StoreWriter } from '../../core/store-writer.js';
 import type { RestoreOptions } from '../types/options.js';
 import type { CallOrder } from './call-order.js';

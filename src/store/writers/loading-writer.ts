@@ -1,5 +1,5 @@
-import { oldDataOf } from '../../features/past-states/old-data.js';
-import type { VerifiedSnapshot } from '../../features/snapshots/verified-snapshot.js';
+import { oldDataOf } from '../../history/old-data.js';
+import type { VerifiedSnapshot } from '../../snapshots/verified-snapshot.js';
 import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
 import type { FullParts } from '../full-parts.js';
 import type { RestoreOptions } from '../types/options.js';

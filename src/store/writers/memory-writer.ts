@@ -1,12 +1,12 @@
 import { platform } from '../../platform/platform.js';
 import { SerialQueue } from '../../platform/async/serial-queue.js';
-import type { VerifiedSnapshot } from '../../features/snapshots/verified-snapshot.js';
+import type { VerifiedSnapshot } from '../../snapshots/verified-snapshot.js';
 import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
 import type { FullParts } from '../full-parts.js';
 import { SnapshotRestore } from '../restore.js';
 import type { RestoreOptions } from '../types/options.js';
 import { ClockCheck } from '../../core/clock-check.js';
-import { memoryErasureLog, type ErasureLog } from '../../features/erasure/storage/erasure-log.js';
+import { memoryErasureLog, type ErasureLog } from '../../corrections/erasure/storage/erasure-log.js';
 import type { FullWriter } from './full-writer.js';
 import type { BatchSequence } from '../../log/history/batch-sequence.js';
 

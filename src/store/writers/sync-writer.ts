@@ -1,7 +1,7 @@
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import type { AnyBody, AnyTransactOptions } from '../../txn/transaction-runner.js';
-import type { ErasureLog } from '../../features/erasure/storage/erasure-log.js';
+import type { ErasureLog } from '../../corrections/erasure/storage/erasure-log.js';
 import type { FullParts } from '../full-parts.js';
 import type { DurableWriter, LogQueue } from './durable-writer.js';
 import type { FullWriter } from './full-writer.js';

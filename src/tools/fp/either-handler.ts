@@ -1,6 +1,6 @@
 import type { either as E } from 'fp-ts';
 
-import { countAsRejection, Rejection } from '../../features/commands/rejection.js';
+import { countAsRejection, Rejection } from '../../commands/rejection.js';
 import { messageOf } from '../../core/facade.js';
 import { checkHandler, rightOrThrow } from './outcomes.js';
 

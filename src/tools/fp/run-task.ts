@@ -1,8 +1,8 @@
 import { either as E, type taskEither as TE } from 'fp-ts';
 
 import type { Client } from '../../web/client/client-types.js';
-import { Rejection } from '../../features/commands/rejection.js';
-import type { AnswerOf, InputOf } from '../../features/commands/command-types.js';
+import { Rejection } from '../../commands/rejection.js';
+import type { AnswerOf, InputOf } from '../../commands/command-types.js';
 import type { MemoirError, Tables } from '../../core/facade.js';
 import { leftOrThrow, taskOf } from './outcomes.js';
 

@@ -1,7 +1,7 @@
 import type { Tables } from '../../codecs/definitions/table-types.js';
 import { cloneData } from '../../codecs/values/plain-data.js';
-import { readFork } from '../../features/merge/fork-changes.js';
-import { byKind, warningsOf } from '../../features/merge/replay-warnings.js';
+import { readFork } from '../../corrections/merge/fork-changes.js';
+import { byKind, warningsOf } from '../../corrections/merge/replay-warnings.js';
 import type { AnyChange } from '../../log/batch.js';
 import { MemoirError } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';

@@ -1,8 +1,8 @@
-import type { AnyCommand } from '../../features/commands/command-types.js';
+import type { AnyCommand } from '../../commands/command-types.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
-import { FORK_LINK, type ForkLink } from '../../features/merge/fork-link.js';
-import { checkTypes } from '../../features/merge/run-merge.js';
-import { hasPath } from '../../features/recorded-commands/omitted-fields.js';
+import { FORK_LINK, type ForkLink } from '../../corrections/merge/fork-link.js';
+import { checkTypes } from '../../corrections/merge/run-merge.js';
+import { hasPath } from '../../commands/recorded-commands/omitted-fields.js';
 import { hasRecorded } from '../../log/system-catalog/active-release.js';
 import type { FullParts } from '../../store/full-parts.js';
 import { internalsOf } from '../../store/internals.js';

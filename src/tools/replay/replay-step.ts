@@ -1,5 +1,5 @@
 import type { Tables } from '../../codecs/definitions/table-types.js';
-import { commandOfFiring } from '../../features/timers/fire-timer.js';
+import { commandOfFiring } from '../../commands/timers/fire-timer.js';
 import type { AnyBatch } from '../../log/batch.js';
 import { batchForCaller } from '../../log/batches/defensive-copies.js';
 import { refusePromise } from '../../platform/async/promises.js';

@@ -1,15 +1,15 @@
-import type { Commands } from '../../features/commands/command-types.js';
+import type { Commands } from '../../commands/command-types.js';
 import type { Abort } from '../../platform/async/abort.js';
 import type { Batch, Change, Meta } from '../../log/batch.js';
 import type { Skipped } from '../../log/history/skipped.js';
 import type { DomainEvent, Events as EventSchemas, NoEvents } from '../../codecs/definitions/event-types.js';
 import type { Fork } from '../../store/types/writable-store.js';
-import type { IncompleteReason } from '../../features/recorded-commands/stored-record.js';
-import type { MergeConflict, ReplayWarning, ResolveConflict } from '../../features/merge/merge-types.js';
-import type { RecordedOutcome } from '../../features/recorded-commands/recorded-command.js';
+import type { IncompleteReason } from '../../commands/recorded-commands/stored-record.js';
+import type { MergeConflict, ReplayWarning, ResolveConflict } from '../../corrections/merge/merge-types.js';
+import type { RecordedOutcome } from '../../commands/recorded-commands/recorded-command.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
 import type { Entry } from '../../fsm/types.js';
-import type { User } from '../../features/sessions/caller.js';
+import type { User } from '../../commands/sessions/caller.js';
 
 /** Options of `replay`. */
 export interface ReplayOptions<S extends Tables, E extends EventSchemas = NoEvents> {

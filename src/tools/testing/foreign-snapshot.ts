@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 
 import { table } from '../../core/facade.js';
-import { commandOn } from '../../features/commands/define-command.js';
+import { commandOn } from '../../commands/define-command.js';
 import { createFsm } from '../../fsm/create-fsm.js';
 import { readAll } from '../../fsm/replicated-fsm.js';
 import type { StateMachine } from '../../fsm/types.js';

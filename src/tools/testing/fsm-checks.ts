@@ -1,4 +1,4 @@
-import type { Commands } from '../../features/commands/command-types.js';
+import type { Commands } from '../../commands/command-types.js';
 import { decodeCommand } from '../../fsm/command-encoding.js';
 import { DEFINITIONS } from '../../fsm/setup.js';
 import type { Entry, Fsm } from '../../fsm/types.js';

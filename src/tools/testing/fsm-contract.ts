@@ -1,6 +1,6 @@
 import type * as fastCheck from 'fast-check';
 import type { Arbitrary, ArrayConstraints, Parameters } from 'fast-check';
-import type { Commands, InputOf } from '../../features/commands/command-types.js';
+import type { Commands, InputOf } from '../../commands/command-types.js';
 import { COMMAND_NAMES } from '../../fsm/replicated-fsm.js';
 import type { Fsm } from '../../fsm/types.js';
 import {

@@ -1,9 +1,9 @@
 import type { Observable } from 'rxjs';
 
 import type { KeyOf, Position, RowOf, Tables, View } from '../../core/facade.js';
-import type { AnswerOf, InputOf } from '../../features/commands/command-types.js';
-import type { Rejection } from '../../features/commands/rejection.js';
-import type { User } from '../../features/sessions/caller.js';
+import type { AnswerOf, InputOf } from '../../commands/command-types.js';
+import type { Rejection } from '../../commands/rejection.js';
+import type { User } from '../../commands/sessions/caller.js';
 import type { HistoryChange, RowHistoryOptions } from '../protocol/history.js';
 import type { Problem } from '../protocol/problem.js';
 import type { UndoResult } from '../protocol/undo.js';

@@ -1,5 +1,5 @@
 import type { Tables } from '../../core/facade.js';
-import type { User } from '../../features/sessions/caller.js';
+import type { User } from '../../commands/sessions/caller.js';
 import { checkConnectOptions } from './check-options.js';
 import type { Client, ConnectOptions } from './client-types.js';
 import { SyncedClient } from './synced-client.js';

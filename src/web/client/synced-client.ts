@@ -9,7 +9,7 @@ import {
   type Tables,
   type Warn,
 } from '../../core/facade.js';
-import type { Commands } from '../../features/commands/command-types.js';
+import type { Commands } from '../../commands/command-types.js';
 import { queryOn, type Query, type UntypedQueryBuilder } from '../../query/facade.js';
 import { isUndo, REDO, UNDO } from '../protocol/undo.js';
 import { checkQuery } from './check-options.js';

@@ -1,6 +1,6 @@
 import type { RowOf, Tables } from '../../codecs/definitions/table-types.js';
 import type { Position } from '../../log/position.js';
-import type { Refusal } from '../../features/sessions/outcomes.js';
+import type { Refusal } from '../../commands/sessions/outcomes.js';
 
 /** A built-in command that does nothing. A client sends it for the `confirmed` of its request. */
 export const CONFIRM = 'memoir.confirm';

@@ -1,4 +1,4 @@
-import type { ProblemReason } from '../../features/sessions/outcomes.js';
+import type { ProblemReason } from '../../commands/sessions/outcomes.js';
 
 /** The body of every error response: problem details as in RFC 9457, with additional members. */
 export interface Problem {

@@ -2,7 +2,7 @@ import { useCallback, useInsertionEffect, useRef, useState } from 'react';
 
 import type { Client } from '../client/client-types.js';
 import type { Tables } from '../../core/facade.js';
-import type { AnswerOf, InputOf } from '../../features/commands/command-types.js';
+import type { AnswerOf, InputOf } from '../../commands/command-types.js';
 
 /** The error of a failed call. A `Rejection` and a `MemoirError` have a `code`; other errors may lack it. */
 export interface CommandError extends Error {

@@ -1,5 +1,5 @@
 import { equalPlain, startTimer } from '../../core/facade.js';
-import type { User } from '../../features/sessions/caller.js';
+import type { User } from '../../commands/sessions/caller.js';
 import { host } from './host.js';
 import type { Incoming, RequestHead } from './http/exchange.js';
 import { closedError, timedOut } from './http/problems.js';

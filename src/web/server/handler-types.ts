@@ -1,6 +1,6 @@
-import type { AnswerOf, InputOf } from '../../features/commands/command-types.js';
+import type { AnswerOf, InputOf } from '../../commands/command-types.js';
 import type { Position } from '../../core/facade.js';
-import type { User } from '../../features/sessions/caller.js';
+import type { User } from '../../commands/sessions/caller.js';
 import type { Query, ServedResult } from '../../query/facade.js';
 import type { RequestHead } from './http/exchange.js';
 import type { StoreRequest } from './tenants/stores-options.js';

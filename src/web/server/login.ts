@@ -1,5 +1,5 @@
 import { isPlainObject, MemoirError, platform } from '../../core/facade.js';
-import type { User } from '../../features/sessions/caller.js';
+import type { User } from '../../commands/sessions/caller.js';
 import type { RequestHead } from './http/exchange.js';
 import { ProblemError } from './http/problems.js';
 

@@ -1,8 +1,8 @@
-import type { Commands, RecordingOptions } from '../../features/commands/command-types.js';
-import type { CommandRetention } from '../../features/commands/remembered-outcomes.js';
+import type { Commands, RecordingOptions } from '../../commands/command-types.js';
+import type { CommandRetention } from '../../commands/remembered-outcomes.js';
 import type { Answer } from '../../fsm/types.js';
 import type { EventSchemas, NoEvents, Tables } from '../../core/facade.js';
-import type { TraceContext, User } from '../../features/sessions/caller.js';
+import type { TraceContext, User } from '../../commands/sessions/caller.js';
 import type { AccessOptions } from './access/access-options.js';
 import type { RequestHead } from './http/exchange.js';
 import type { ServerLimits } from './limits.js';

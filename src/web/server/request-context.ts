@@ -1,5 +1,5 @@
 import { platform, type Steps } from '../../core/facade.js';
-import type { User } from '../../features/sessions/caller.js';
+import type { User } from '../../commands/sessions/caller.js';
 import { STORE_HEADER } from '../protocol/store-header.js';
 import type { Incoming } from './http/exchange.js';
 import { readJson } from './http/json-body.js';

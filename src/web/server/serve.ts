@@ -1,9 +1,9 @@
-import type { Commands } from '../../features/commands/command-types.js';
+import type { Commands } from '../../commands/command-types.js';
 import { warnOnce, type EventSchemas, type NoEvents, type Tables } from '../../core/facade.js';
 import { NODE, type NodeInternals } from '../../fsm/node/node-internals.js';
 import { HALTED, type ReplicatedFsm } from '../../fsm/replicated-fsm.js';
 import type { ReadableStore } from '../../store/facade.js';
-import type { User } from '../../features/sessions/caller.js';
+import type { User } from '../../commands/sessions/caller.js';
 import { HOSTING, type HasHosting } from '../../tenants/hosting.js';
 import type { Stores } from '../../tenants/stores-types.js';
 import { warnOfOpenChildren } from './access/open-children.js';

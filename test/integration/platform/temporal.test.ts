@@ -11,7 +11,7 @@ async function run(): Promise<{ outcomes: unknown[]; refusal: string; bare: stri
   return JSON.parse(await node(await buildProgram('test/support/processes/temporal-program.ts'))) as never;
 }
 
-// Some builds of Node 26 have no Temporal: see src/features/past-states/timeline/time-zone.ts.
+// Some builds of Node 26 have no Temporal: see src/history/timeline/time-zone.ts.
 describe.runIf('Temporal' in globalThis)('Temporal.Now', () => {
   it("works in folds and commands, gets a warning only in a store's command, and is refused in a step", async () => {
     const { warnings, ...results } = await run();

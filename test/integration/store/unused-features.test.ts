@@ -6,7 +6,7 @@ import { testFolder } from '../../support/folders/temporary-folders.js';
 import { root } from '../../support/repository/repository.js';
 
 /** What every commit needs, or what any transaction can use without declaring it. Any store's effect can start one. */
-const ALWAYS_USED = ['features/effects', 'features/encoding', 'features/memory-budget', 'features/recorded-commands'];
+const ALWAYS_USED = ['changes/effects', 'commands/recorded-commands', 'history/memory-budget', 'snapshots/encoding'];
 
 /** An update runs about 135 files. */
 const FILES_MAX = 140;
@@ -48,8 +48,11 @@ function filesOfUpdate(setUp = ''): readonly string[] {
   return JSON.parse(String(printed)) as string[];
 }
 
+const SUBJECTS = /^(?:snapshots|history|constraints|commands|changes|releases|corrections)(?:\/[\w-]+(?=\/))?/;
+const OTHERS = /^(?:projections|log\/erasure|engine\/consistency|store\/statistics|store\/state-machines)/;
+
 function featuresIn(files: readonly string[]): readonly string[] {
-  const folders = files.flatMap((file) => /^(?:features\/[\w-]+|projections|log\/erasure)/.exec(file) ?? []);
+  const folders = files.flatMap((file) => SUBJECTS.exec(file) ?? OTHERS.exec(file) ?? []);
   return [...new Set(folders)].toSorted();
 }
 
@@ -63,6 +66,6 @@ describe('an update of an indexed table in a folder', () => {
 
   it('runs a feature that the program has begun to use', () => {
     const files = filesOfUpdate(`store.consume(() => {}, { policy: { block: 10 } });`);
-    expect(files).toContain('features/consumers/consumers.js');
+    expect(files).toContain('changes/consumers/consumers.js');
   });
 });

@@ -1,7 +1,7 @@
 import { onTestFinished } from 'vitest';
 
-import { THRESHOLDS } from '../../../src/features/past-states/loader/thresholds.js';
-import { MERGE_THRESHOLD } from '../../../src/features/snapshots/merge/net-rows.js';
+import { THRESHOLDS } from '../../../src/history/loader/thresholds.js';
+import { MERGE_THRESHOLD } from '../../../src/snapshots/merge/net-rows.js';
 import { PACKED_BYTES_MIN } from '../../../src/storage/file/updates/find-updates.js';
 
 /** Makes a short log use snapshots, cached tables, merges and its index like a long one, until the test ends. */

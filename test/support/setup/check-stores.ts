@@ -1,6 +1,6 @@
 import { afterEach, beforeEach } from 'vitest';
 
-import { checkEngine } from '../../../src/features/consistency/check-engine.js';
+import { checkEngine } from '../../../src/engine/consistency/check-engine.js';
 import { abandoned, used } from './used-engines.js';
 
 /** Engines checked after a property test, which creates some in each run. */

@@ -3,7 +3,7 @@ import type { Observable } from 'rxjs';
 import { expect, onTestFinished } from 'vitest';
 
 import { handleMessages, type HandleOptions, type MessageContext } from '../../../src/entries/index.js';
-import type { AnyMessage } from '../../../src/features/subscriptions/subscription-types.js';
+import type { AnyMessage } from '../../../src/changes/subscriptions/subscription-types.js';
 import { describeMessage } from './subscribers.js';
 
 export class TestTarget {

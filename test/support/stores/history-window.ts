@@ -11,7 +11,7 @@ import {
   type StoreOptions,
   type View,
 } from '../../../src/entries/index.js';
-import { EncodedLog } from '../../../src/features/encoding/encoded-log.js';
+import { EncodedLog } from '../../../src/snapshots/encoding/encoded-log.js';
 import { idle } from '../async/background-work.js';
 
 export const Item = t.intersection([t.strict({ id: t.string, n: t.number }), t.partial({ note: t.string })]);

@@ -3,7 +3,7 @@ import type { LogPlan, MemoirError } from '../../../src/entries/index.js';
 import { rowsOf } from '../../../src/engine/tables/copy-rows.js';
 import { compareKeys } from '../../../src/codecs/keys/key.js';
 import { unknownValuesOf } from '../../../src/codecs/evolution/unknown-values.js';
-import { loadHistory } from '../../../src/features/encoding/log-history.js';
+import { loadHistory } from '../../../src/snapshots/encoding/log-history.js';
 import type { FollowedLog } from '../../../src/log/byte-log.js';
 import { commitToMemory, type FullParts } from '../../../src/store/full-parts.js';
 import { settingsWith } from '../../../src/store/opening/open-log.js';

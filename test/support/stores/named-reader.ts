@@ -1,7 +1,7 @@
 // Reads a subscription step by step, so that a test knows exactly which batches are acknowledged.
 import { onTestFinished } from 'vitest';
 
-import type { AnyMessage } from '../../../src/features/subscriptions/subscription-types.js';
+import type { AnyMessage } from '../../../src/changes/subscriptions/subscription-types.js';
 import { messagesOf, type Subscribable } from './subscribers.js';
 
 export class NamedReader {

@@ -1,5 +1,5 @@
 import { CURRENT_RULES, type OutcomeRules } from '../../../src/core/outcome-rules.js';
-import { MACHINE, type MachineSettings } from '../../../src/features/state-machines/machine-settings.js';
+import { MACHINE, type MachineSettings } from '../../../src/store/state-machines/machine-settings.js';
 
 /** Options that make a store that of a state machine while it applies entries of 0.12, which had these rules. */
 export function olderRules(rules: Partial<OutcomeRules>): object {

@@ -1,6 +1,6 @@
 import { beforeEach, vi } from 'vitest';
 
-import { NameSearch } from '../../../src/features/schema-changes/name-search.js';
+import { NameSearch } from '../../../src/releases/schema-changes/name-search.js';
 import { StrandedWork } from '../../../src/store/planning/waiting-work.js';
 
 /**

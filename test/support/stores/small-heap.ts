@@ -3,8 +3,8 @@ import { onTestFinished, vi } from 'vitest';
 
 import { openStore, table, type DurableStore, type Store } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/entries/log-file.js';
-import { shared } from '../../../src/features/memory-budget/memory-budget-feature.js';
-import { MemoryBudget } from '../../../src/features/memory-budget/memory-budget.js';
+import { shared } from '../../../src/history/memory-budget/memory-budget-feature.js';
+import { MemoryBudget } from '../../../src/history/memory-budget/memory-budget.js';
 import { heap, type HeapReading } from '../../../src/platform/runtime/heap.js';
 import { fastDisk } from '../logs/fast-disk.js';
 

@@ -14,9 +14,9 @@ const TABLES: Readonly<Record<string, readonly Declared[]>> = {
   createStore: [
     ['core/store-options.ts', 'CoreOptions'],
     ['txn/writes/write-context.ts', 'Limits'],
-    ['features/timers/timer-types.ts', 'TimerOptions'],
-    ['features/commands/commands-feature.ts', 'CommandStoreOptions'],
-    ['features/commands/remembered-outcomes.ts', 'CommandRetention', 'retention'],
+    ['commands/timers/timer-types.ts', 'TimerOptions'],
+    ['commands/commands-feature.ts', 'CommandStoreOptions'],
+    ['commands/remembered-outcomes.ts', 'CommandRetention', 'retention'],
     ['store/types/options.ts', 'StoreOptions'],
     ['engine/history/retention.ts', 'HistoryOptions', 'history'],
     ['codecs/definitions/table-types.ts', 'Quota', 'limits'],
@@ -43,7 +43,7 @@ const TABLES: Readonly<Record<string, readonly Declared[]>> = {
   serve: [
     ['web/server/access/access-options.ts', 'AccessOptions'],
     ['web/server/options.ts', 'ServeOptions'],
-    ['features/commands/command-types.ts', 'RecordingOptions', 'record'],
+    ['commands/command-types.ts', 'RecordingOptions', 'record'],
   ],
   'Serving many stores or a node': [['web/server/tenants/stores-options.ts', 'ServeStoresOptions']],
   'Limits of a server': [['web/server/limits.ts', 'ServerLimits']],
@@ -71,8 +71,8 @@ const TABLES: Readonly<Record<string, readonly Declared[]>> = {
     ['storage/file/backup/folder-backups.ts', 'RestoreBackupOptions'],
   ],
   Effect: [
-    ['features/effects/effect-types.ts', 'EffectOptions'],
-    ['features/effects/effect-types.ts', 'EffectRetry', 'retry'],
+    ['changes/effects/effect-types.ts', 'EffectOptions'],
+    ['changes/effects/effect-types.ts', 'EffectRetry', 'retry'],
   ],
 };
 

@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { expect, it } from 'vitest';
 
 import { createStore, MemoirError, messageOf, table } from '../../../src/entries/index.js';
-import { storedMessage } from '../../../src/features/timers/fire-timer.js';
+import { storedMessage } from '../../../src/commands/timers/fire-timer.js';
 
 const Nullable = t.union([t.string, t.null]);
 const users = table(t.strict({ id: Nullable, email: Nullable }), {

@@ -1,12 +1,11 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 
 import { expect, it } from 'vitest';
 
 import { filesIn, root } from '../../support/repository/repository.js';
 
-const page = readFileSync(join(root, 'docs/design/architecture.md'), 'utf8');
-const FEATURES = [...page.matchAll(/^\| `(features\/[\w-]+)`/gm)].map((row) => row[1]!);
+const FEATURES = ['snapshots', 'history', 'constraints', 'commands', 'changes', 'releases', 'corrections'];
 
 const IN_MEMORY = ['platform', 'codecs', 'log', 'engine', 'txn', 'core', 'query', 'projections'];
 const INNER = [...IN_MEMORY, 'storage', ...FEATURES, 'store'];
@@ -23,14 +22,13 @@ const LAYERS = [
   'entries',
 ];
 
-/** What the outer folders may import of the inner ones: the facades, and what clients share with features. */
+/** What the outer folders may import of the inner ones: the facades, and what clients share with the store. */
 const FACADES = [
   'core/facade',
   'query/facade',
   'store/facade',
-  'features/sessions',
-  'features/commands',
-  'features/timers/timer-statements',
+  'commands/sessions',
+  'commands/timers/timer-statements',
   'storage/file/file-log', // only for those that RESTRICTED lists
 ];
 
@@ -74,12 +72,13 @@ const RESTRICTED: Record<string, string[]> = {
 };
 
 const isIn = (path: string, folders: readonly string[]) => folders.some((one) => `${path}/`.startsWith(`${one}/`));
+const isFacade = (path: string) => isIn(path, FACADES) || posix.dirname(path) === 'commands';
 const rankOf = (path: string) => LAYERS.findIndex((layer) => isIn(path, [layer]));
 
 /** @param to a package, or like `from` a path in `src` without its extension */
 function problemOf(from: string, to: string): string | undefined {
   if (rankOf(to) > rankOf(from)) return 'a later layer';
-  if (isIn(to, INNER) && !isIn(to, FACADES) && !isIn(from, WITHOUT_FACADES)) return 'not a facade';
+  if (isIn(to, INNER) && !isFacade(to) && !isIn(from, WITHOUT_FACADES)) return 'not a facade';
   if (to.endsWith('/facade') && isIn(from, WITHOUT_FACADES)) return 'not the declaring file';
   for (const [folder, excluded] of Object.entries(EXCLUDED))
     if (isIn(from, [folder]) && (isIn(to, excluded) || to.startsWith('node:'))) return 'not for browsers';
@@ -102,9 +101,10 @@ it('every file of src belongs to a layer', () => {
   expect(modules.filter(({ name }) => rankOf(name) < 0)).toEqual([]);
 });
 
-it('the architecture page lists every feature', () => {
-  const folders = readdirSync(join(root, 'src/features')).map((name) => `features/${name}`);
-  expect(FEATURES.toSorted()).toEqual(folders.toSorted());
+it('the architecture page lists the folders of src in the order of the layers', () => {
+  const page = readFileSync(join(root, 'docs/design/architecture.md'), 'utf8');
+  const listed = Array.from(page.matchAll(/^\| \[?`src\/(\w+)`/gm), (row) => row[1]);
+  expect(listed).toEqual([...new Set(LAYERS.map((layer) => layer.split('/')[0]))]);
 });
 
 it('every import of src keeps to the layers', () => {
@@ -133,9 +133,9 @@ it.each([
   ['txn/a', 'storage/blocks/a', 'a later layer'],
   ['core/facade', 'storage/blocks/a', 'a later layer'],
   ['storage/file/a', 'engine/a', 'not for a backend'],
-  ['core/a', 'features/timers/a', 'a later layer'],
-  ['features/timers/a', 'features/erasure/a', 'a later layer'],
-  ['features/undo/a', 'web/protocol/a', 'a later layer'],
+  ['core/a', 'commands/timers/a', 'a later layer'],
+  ['commands/timers/a', 'corrections/erasure/a', 'a later layer'],
+  ['corrections/undo/a', 'web/protocol/a', 'a later layer'],
   ['tools/fp/a', 'entries/index', 'a later layer'],
   ['fsm/a', 'txn/a', 'not a facade'],
   ['store/a', 'core/facade', 'not the declaring file'],

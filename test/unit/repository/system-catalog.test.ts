@@ -35,7 +35,7 @@ it('only the system catalog spells the names of reserved sequences', () => {
   // A system table, a field of a segment's header, the command of a batch and some metrics are named like sequences.
   expect(found).toEqual([
     'src/codecs/schema/table-roles.ts: timers',
-    'src/features/merge/merge-types.ts: timers',
+    'src/corrections/merge/merge-types.ts: timers',
     'src/storage/file/segments/segment-header.ts: erasure',
     'src/store/node/replicated-store.ts: upgrade',
     'src/tools/metrics/projection-definitions.ts: projection',

@@ -2,15 +2,15 @@ import * as t from 'io-ts';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { createStore, openStore, table } from '../../../src/entries/index.js';
-import { Consumers } from '../../../src/features/consumers/consumers.js';
+import { Consumers } from '../../../src/changes/consumers/consumers.js';
 import { Cancellation } from '../../../src/platform/async/abort.js';
 import { Pins } from '../../../src/engine/history/pins.js';
 import { Retention } from '../../../src/engine/history/retention.js';
 import { ReadRanges } from '../../../src/engine/views/live/read-ranges.js';
 import { TableState } from '../../../src/engine/tables/table-state.js';
-import { OwnTable } from '../../../src/features/async-transactions/own-writes.js';
+import { OwnTable } from '../../../src/commands/async-transactions/own-writes.js';
 import { CommitQueue } from '../../../src/txn/commit/commit-queue.js';
-import { PendingEvents } from '../../../src/features/events/pending-events.js';
+import { PendingEvents } from '../../../src/commands/events/pending-events.js';
 import { callsOf, expectLinear } from '../../support/assertions/growth.js';
 import { MemoryMedium } from '../../support/logs/memory-byte-log.js';
 

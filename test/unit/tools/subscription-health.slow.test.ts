@@ -4,7 +4,7 @@ import * as z from 'zod';
 
 import { openStore, table } from '../../../src/entries/index.js';
 import { fileLog } from '../../../src/entries/log-file.js';
-import type { AnyMessage } from '../../../src/features/subscriptions/subscription-types.js';
+import type { AnyMessage } from '../../../src/changes/subscriptions/subscription-types.js';
 import { platform } from '../../../src/platform/platform.js';
 import { healthChecks } from '../../../src/tools/lifecycle/health.js';
 import { testFolder } from '../../support/folders/temporary-folders.js';

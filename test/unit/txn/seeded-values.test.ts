@@ -8,7 +8,7 @@ import { commandOn } from '../../../src/entries/commands.js';
 import { count, groupBy, join, pipeline, put } from '../../../src/entries/folds.js';
 import { createFsm } from '../../../src/entries/fsm.js';
 import { createStore, decideOn, decider, projection, readAt, table } from '../../../src/entries/index.js';
-import { CommandInputCoder } from '../../../src/features/commands/command-input.js';
+import { CommandInputCoder } from '../../../src/commands/command-input.js';
 import type { Warn } from '../../../src/platform/warnings.js';
 import { SeededValues } from '../../../src/txn/seeded-values.js';
 

@@ -1,6 +1,6 @@
 // What identifies the release of a node, and where that release stands in its cluster.
 
-import { hashOf } from '../../../features/commands/plain-hash.js';
+import { hashOf } from '../../../commands/plain-hash.js';
 import { releaseDigests, type FullParts } from '../../../store/facade.js';
 import type { NodeState } from '../node-state.js';
 import type { NodeStatus } from '../status-types.js';

@@ -4,18 +4,13 @@
 // and a later claim without it proves that the call has not run.
 
 import { copyPlain, equalPlain, json, MemoirError, plainToJson, type Abort } from '../../../core/facade.js';
-import { CommandInputCoder } from '../../../features/commands/command-input.js';
-import {
-  CommandRunner,
-  type CallHost,
-  type EncodedCall,
-  type Ended,
-} from '../../../features/commands/command-runner.js';
-import type { AnyUndoOptions, CommandRunOptions } from '../../../features/commands/command-types.js';
-import type { CallWork, Executed } from '../../../features/commands/execute-call.js';
-import { NODE_USER, TIMEOUT_MS } from '../../../features/commands/own-calls.js';
-import { Rejection, rejectionReason, type RejectionReason } from '../../../features/commands/rejection.js';
-import type { Call, CallResult } from '../../../features/commands/run-once.js';
+import { CommandInputCoder } from '../../../commands/command-input.js';
+import { CommandRunner, type CallHost, type EncodedCall, type Ended } from '../../../commands/command-runner.js';
+import type { AnyUndoOptions, CommandRunOptions } from '../../../commands/command-types.js';
+import type { CallWork, Executed } from '../../../commands/execute-call.js';
+import { NODE_USER, TIMEOUT_MS } from '../../../commands/own-calls.js';
+import { Rejection, rejectionReason, type RejectionReason } from '../../../commands/rejection.js';
+import type { Call, CallResult } from '../../../commands/run-once.js';
 import {
   COMMAND_STACKS,
   namesInAllReleases,

@@ -1,6 +1,6 @@
 import { detached, messageOf, onAbort, type Abort } from '../../../core/facade.js';
-import type { EncodedCall } from '../../../features/commands/command-runner.js';
-import { NODE_USER } from '../../../features/commands/own-calls.js';
+import type { EncodedCall } from '../../../commands/command-runner.js';
+import { NODE_USER } from '../../../commands/own-calls.js';
 import type { NodeState } from '../node-state.js';
 import { isRefusal } from '../refusals.js';
 import type { Forwarded, Calls } from './calls.js';

@@ -1,6 +1,6 @@
 // The requests that members send to the leader, for those kinds whose code itself sends requests.
 
-import type { EncodedCall } from '../../../features/commands/command-runner.js';
+import type { EncodedCall } from '../../../commands/command-runner.js';
 import type { HistoryPart } from '../../../store/facade.js';
 import type { FolderListing } from '../replication/cluster-snapshot.js';
 

@@ -1,6 +1,6 @@
 import { backoffMs, type Abort, type Backoff } from '../../../core/facade.js';
-import { resultOfCall, type EncodedCall, type Ended } from '../../../features/commands/command-runner.js';
-import type { CallResult } from '../../../features/commands/run-once.js';
+import { resultOfCall, type EncodedCall, type Ended } from '../../../commands/command-runner.js';
+import type { CallResult } from '../../../commands/run-once.js';
 import { plainFromJson } from '../../../store/facade.js';
 import type { NodeState } from '../node-state.js';
 import type { Committed } from '../node-types.js';

@@ -1,6 +1,6 @@
-import type { ForkChanges, LaterBatches, ReplayLater } from '../../../features/merge/fork-link.js';
-import type { ReplayWarning } from '../../../features/merge/merge-types.js';
-import { readAbortedError, SlicedRead } from '../../../features/past-states/sliced-read.js';
+import type { ForkChanges, LaterBatches, ReplayLater } from '../../../corrections/merge/fork-link.js';
+import type { ReplayWarning } from '../../../corrections/merge/merge-types.js';
+import { readAbortedError, SlicedRead } from '../../../history/sliced-read.js';
 import type { AnyBatch, AnyChange } from '../../../log/batch.js';
 import type { Abort } from '../../../platform/async/abort.js';
 import { runSteps, type Steps } from '../../../platform/async/steps.js';

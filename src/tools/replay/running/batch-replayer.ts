@@ -3,11 +3,11 @@
 // - The base of the fork moves with that commit, so a replay can stop anywhere, and a merge or a replay can follow.
 // - What a handler or a constraint throws is an outcome. A failure of the fork, its log or `resolve` ends the replay.
 
-import { rejectionReason } from '../../../features/commands/rejection.js';
-import { optionalDetails } from '../../../features/commands/run-once.js';
-import type { AnyConflict, AnyResolve } from '../../../features/merge/conflicts.js';
-import type { RecordedOutcome } from '../../../features/recorded-commands/recorded-command.js';
-import type { Schedulable } from '../../../features/timers/timer-writer.js';
+import { rejectionReason } from '../../../commands/rejection.js';
+import { optionalDetails } from '../../../commands/run-once.js';
+import type { AnyConflict, AnyResolve } from '../../../corrections/merge/conflicts.js';
+import type { RecordedOutcome } from '../../../commands/recorded-commands/recorded-command.js';
+import type { Schedulable } from '../../../commands/timers/timer-writer.js';
 import type { AnyBatch, Meta } from '../../../log/batch.js';
 import { withoutRecording } from '../../../log/batches/command-record.js';
 import { erasesOf } from '../../../log/erasure/erasure-batch.js';
@@ -16,7 +16,7 @@ import { upgradeStatus } from '../../../log/system-catalog/upgrade-progress.js';
 import { MemoirError, type ErrorCode } from '../../../platform/errors.js';
 import type { AnyBody } from '../../../txn/transaction-runner.js';
 import { PublicTransaction } from '../../../txn/transaction.js';
-import { watchValues } from '../../../features/commands/impure-commands.js';
+import { watchValues } from '../../../commands/impure-commands.js';
 import { CannotRerun, type Obstacle, type Rerun } from '../sources/command-source.js';
 import { mergeBatch } from './merge-batch.js';
 import { MissingStreams, type OldStreams } from './old-streams.js';

@@ -1,11 +1,11 @@
 import { EVENTS_TABLE, roleOf, STREAMS_TABLE } from '../../../codecs/schema/table-roles.js';
 import { equalRows } from '../../../codecs/values/unknown-fields.js';
-import { truncatedStream } from '../../../features/events/stream-state/stream-writes.js';
-import { eventsOf } from '../../../features/events/transaction-events.js';
-import type { AnyResolve } from '../../../features/merge/conflicts.js';
-import { mergeChanges } from '../../../features/merge/merge-changes.js';
-import { isFiring } from '../../../features/timers/fire-timer.js';
-import { commandOfTimer, type TimerRow } from '../../../features/timers/timer-row.js';
+import { truncatedStream } from '../../../commands/events/stream-state/stream-writes.js';
+import { eventsOf } from '../../../commands/events/transaction-events.js';
+import type { AnyResolve } from '../../../corrections/merge/conflicts.js';
+import { mergeChanges } from '../../../corrections/merge/merge-changes.js';
+import { isFiring } from '../../../commands/timers/fire-timer.js';
+import { commandOfTimer, type TimerRow } from '../../../commands/timers/timer-row.js';
 import { type AnyBatch, type AnyChange, tupleOf } from '../../../log/batch.js';
 import { forgottenStreams } from '../../../log/events/forgotten-streams.js';
 import { rowId } from '../../../log/streams/net-changes.js';

@@ -1,5 +1,5 @@
-import type { EventParts } from '../../../features/events/events-feature.js';
-import { oldDataOf, type OldData } from '../../../features/past-states/old-data.js';
+import type { EventParts } from '../../../commands/events/events-feature.js';
+import { oldDataOf, type OldData } from '../../../history/old-data.js';
 import { Cancellation, type Abort } from '../../../platform/async/abort.js';
 
 /** The size up to which loaded events are kept for later commands. */

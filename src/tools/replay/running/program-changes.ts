@@ -1,5 +1,5 @@
-import { changesOfBody, isExpired } from '../../../features/merge/expired-changes.js';
-import { relatedTables } from '../../../features/merge/expired-rows.js';
+import { changesOfBody, isExpired } from '../../../corrections/merge/expired-changes.js';
+import { relatedTables } from '../../../corrections/merge/expired-rows.js';
 import { upgradeStatus } from '../../../log/system-catalog/upgrade-progress.js';
 import type { FullParts } from '../../../store/full-parts.js';
 import { kindOf, type AnyBatch, type AnyChange } from '../../../log/batch.js';

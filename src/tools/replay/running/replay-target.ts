@@ -1,6 +1,6 @@
-import { mergedEvents } from '../../../features/merge/fork-changes.js';
-import type { ForkLink } from '../../../features/merge/fork-link.js';
-import { LoggedLimits } from '../../../features/state-machines/logged-limits.js';
+import { mergedEvents } from '../../../corrections/merge/fork-changes.js';
+import type { ForkLink } from '../../../corrections/merge/fork-link.js';
+import { LoggedLimits } from '../../../store/state-machines/logged-limits.js';
 import type { FullParts } from '../../../store/full-parts.js';
 import type { AnyBatch, Meta } from '../../../log/batch.js';
 import type { Abort } from '../../../platform/async/abort.js';

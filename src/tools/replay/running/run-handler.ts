@@ -1,8 +1,8 @@
 import type { NextIdOptions } from '../../../txn/transaction-types.js';
 import { copyPlain } from '../../../codecs/values/plain-data.js';
 import { toMemoirError } from '../../../codecs/bytes/value-error.js';
-import { TIMER_STATEMENTS } from '../../../features/timers/timer-statements.js';
-import { timerWriterOf, type Schedulable } from '../../../features/timers/timer-writer.js';
+import { TIMER_STATEMENTS } from '../../../commands/timers/timer-statements.js';
+import { timerWriterOf, type Schedulable } from '../../../commands/timers/timer-writer.js';
 import type { AnyBatch } from '../../../log/batch.js';
 import { MemoirError } from '../../../platform/errors.js';
 import { ignoreRejection, isThenable } from '../../../platform/async/promises.js';

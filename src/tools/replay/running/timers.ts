@@ -1,8 +1,8 @@
 import { TIMERS_TABLE } from '../../../codecs/schema/table-roles.js';
-import { changedFields, withFields } from '../../../features/merge/merge-fields.js';
-import { fireTimer } from '../../../features/timers/fire-timer.js';
-import type { TimerRow } from '../../../features/timers/timer-row.js';
-import type { TimerDefinitions } from '../../../features/timers/left-timers.js';
+import { changedFields, withFields } from '../../../corrections/merge/merge-fields.js';
+import { fireTimer } from '../../../commands/timers/fire-timer.js';
+import type { TimerRow } from '../../../commands/timers/timer-row.js';
+import type { TimerDefinitions } from '../../../commands/timers/left-timers.js';
 import type { AnyChange } from '../../../log/batch.js';
 import { lastTimerSerial, TIMERS_SEQUENCE } from '../../../log/system-catalog/timers.js';
 import type { OpenTransaction } from '../../../txn/transaction.js';

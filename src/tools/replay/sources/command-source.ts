@@ -1,7 +1,7 @@
 import type { Tables } from '../../../codecs/definitions/table-types.js';
 import type { Transaction } from '../../../txn/transaction-types.js';
-import type { RecordedOutcome } from '../../../features/recorded-commands/recorded-command.js';
-import type { CommandRun } from '../../../features/recorded-commands/stored-record.js';
+import type { RecordedOutcome } from '../../../commands/recorded-commands/recorded-command.js';
+import type { CommandRun } from '../../../commands/recorded-commands/stored-record.js';
 import type { AnyBatch } from '../../../log/batch.js';
 import type { MergedCommand, ReplayedCommand } from '../replay-types.js';
 

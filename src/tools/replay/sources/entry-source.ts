@@ -1,11 +1,11 @@
-import type { AnyCommand, CommandRecordingOptions } from '../../../features/commands/command-types.js';
-import { infoOfCall, keepingHidden } from '../../../features/commands/run-once.js';
+import type { AnyCommand, CommandRecordingOptions } from '../../../commands/command-types.js';
+import { infoOfCall, keepingHidden } from '../../../commands/run-once.js';
 import type { ByteCodec } from '../../../codecs/schema/byte-codec.js';
-import { deletePath } from '../../../features/recorded-commands/omitted-fields.js';
-import { outcomeOf } from '../../../features/recorded-commands/recorded-command.js';
+import { deletePath } from '../../../commands/recorded-commands/omitted-fields.js';
+import { outcomeOf } from '../../../commands/recorded-commands/recorded-command.js';
 import { callCoder } from '../../../fsm/call-encoding.js';
 import { decodeCommand, type EncodedCommand } from '../../../fsm/command-encoding.js';
-import { CommandInputCoder } from '../../../features/commands/command-input.js';
+import { CommandInputCoder } from '../../../commands/command-input.js';
 import { metaOf } from '../../../fsm/entry-applier.js';
 import type { Entry } from '../../../fsm/types.js';
 import type { AnyBatch } from '../../../log/batch.js';

@@ -1,10 +1,10 @@
 import { COMMAND_IDS, SESSIONS } from '../../../codecs/schema/table-roles.js';
 import { cloneData } from '../../../codecs/values/plain-data.js';
-import type { AnyCommand } from '../../../features/commands/command-types.js';
-import { PLAIN_ID_PREFIX } from '../../../features/commands/own-calls.js';
-import { recordedCommand, type RecordedCommand } from '../../../features/recorded-commands/recorded-command.js';
-import { storedRecordOf } from '../../../features/recorded-commands/stored-record.js';
-import { callInfo } from '../../../features/sessions/caller.js';
+import type { AnyCommand } from '../../../commands/command-types.js';
+import { PLAIN_ID_PREFIX } from '../../../commands/own-calls.js';
+import { recordedCommand, type RecordedCommand } from '../../../commands/recorded-commands/recorded-command.js';
+import { storedRecordOf } from '../../../commands/recorded-commands/stored-record.js';
+import { callInfo } from '../../../commands/sessions/caller.js';
 import type { AnyBatch, Meta } from '../../../log/batch.js';
 import { erasesOf } from '../../../log/erasure/erasure-batch.js';
 import { inputReader, type ReadInput } from '../../../web/protocol/command-input.js';

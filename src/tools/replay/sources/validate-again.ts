@@ -6,7 +6,7 @@ import type { Row } from '../../../codecs/definitions/index-definition.js';
 import { fieldsOf, mayTransform } from '../../../codecs/standard-schema/may-transform.js';
 import { cloneData, isPlainObject } from '../../../codecs/values/plain-data.js';
 import { ignoreRejection, isThenable } from '../../../platform/async/promises.js';
-import { watchValues } from '../../../features/commands/impure-commands.js';
+import { watchValues } from '../../../commands/impure-commands.js';
 import { sameCommonParts } from '../report/comparison.js';
 
 export interface Validated {

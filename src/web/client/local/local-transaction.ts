@@ -2,7 +2,7 @@ import { ignoreRejection, isPlainObject, isThenable } from '../../../core/facade
 import type { MirrorTable, Row } from '../../protocol/mirror-table.js';
 import { compileOrder } from '../../../query/facade.js';
 import type { Coverage, Range } from './coverage.js';
-import { TIMER_ROWS, TIMER_STATEMENTS, type TimerStatements } from '../../../features/timers/timer-statements.js';
+import { TIMER_ROWS, TIMER_STATEMENTS, type TimerStatements } from '../../../commands/timers/timer-statements.js';
 
 type Method = (...args: readonly unknown[]) => unknown;
 type GiveUp = (reason: string) => never;

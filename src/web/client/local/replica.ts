@@ -7,7 +7,7 @@ import {
   type Tables,
 } from '../../../core/facade.js';
 import type { Selection } from '../../../query/facade.js';
-import { Rejection } from '../../../features/commands/rejection.js';
+import { Rejection } from '../../../commands/rejection.js';
 import { HAS_ROWS } from '../../protocol/sync.js';
 import type { ClientCommands } from '../queue/client-commands.js';
 import type { CommandQueue, QueuedCommand } from '../queue/command-queue.js';

@@ -1,7 +1,7 @@
 import { equalPlain, keyAdder, MemoirError, type Tables } from '../../../core/facade.js';
-import type { Commands, CommandUndoOptions } from '../../../features/commands/command-types.js';
-import { withoutAllow } from '../../../features/commands/define-command.js';
-import { callInfo, type User } from '../../../features/sessions/caller.js';
+import type { Commands, CommandUndoOptions } from '../../../commands/command-types.js';
+import { withoutAllow } from '../../../commands/define-command.js';
+import { callInfo, type User } from '../../../commands/sessions/caller.js';
 import { inputReader, type ReadInput } from '../../protocol/command-input.js';
 import { digestOfInput } from '../../protocol/definitions.js';
 import { isUndo } from '../../protocol/undo.js';

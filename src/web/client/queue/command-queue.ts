@@ -11,10 +11,10 @@
 
 import { MemoirError, type Position } from '../../../core/facade.js';
 // Not imported from the entry point: the package would then have this code in one chunk with the state machine.
-import { rejectionOfRefusal, type Rejection } from '../../../features/commands/rejection.js';
-import { sequenceId } from '../../../features/sessions/caller.js';
+import { rejectionOfRefusal, type Rejection } from '../../../commands/rejection.js';
+import { sequenceId } from '../../../commands/sessions/caller.js';
 import type { CommandOutcome } from '../../protocol/commands.js';
-import type { Refusal } from '../../../features/sessions/outcomes.js';
+import type { Refusal } from '../../../commands/sessions/outcomes.js';
 import { readWire } from '../../protocol/wire-values.js';
 import type { RefusedCommand, WaitingCommand } from '../client-types.js';
 import { RefusedCommands } from './refused-commands.js';

@@ -8,7 +8,7 @@
 
 import { settlesWithin, type Position } from '../../../core/facade.js';
 import { CONFIRM, type CommandsRequest, type CommandsResponse } from '../../protocol/commands.js';
-import type { Refusal } from '../../../features/sessions/outcomes.js';
+import type { Refusal } from '../../../commands/sessions/outcomes.js';
 import { readWire } from '../../protocol/wire-values.js';
 import type { ClientCommands } from './client-commands.js';
 import { describe, type CommandQueue, type QueuedCommand } from './command-queue.js';

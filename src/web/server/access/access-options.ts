@@ -1,5 +1,5 @@
 import type { DomainEvent, EventSchemas, RowOf, Tables, View } from '../../../core/facade.js';
-import type { User } from '../../../features/sessions/caller.js';
+import type { User } from '../../../commands/sessions/caller.js';
 import type { StatedRelations, Where } from '../../../query/facade.js';
 
 /** A value that is the same for all users, or a function that returns it for one. */

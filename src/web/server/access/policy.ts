@@ -12,8 +12,8 @@ import {
   type View,
   type Warn,
 } from '../../../core/facade.js';
-import type { Call } from '../../../features/commands/run-once.js';
-import type { User } from '../../../features/sessions/caller.js';
+import type { Call } from '../../../commands/run-once.js';
+import type { User } from '../../../commands/sessions/caller.js';
 import {
   queryOnView,
   selectionOf,

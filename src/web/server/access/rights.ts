@@ -1,5 +1,5 @@
 import { equalPlain, getOwn, isPlainObject, MemoirError, type Tables, type View } from '../../../core/facade.js';
-import type { User } from '../../../features/sessions/caller.js';
+import type { User } from '../../../commands/sessions/caller.js';
 import { compileTest, readerOf, type Path, type Run } from '../../../query/facade.js';
 import { ProblemError } from '../http/problems.js';
 import type { Hidden } from './nested-fields.js';

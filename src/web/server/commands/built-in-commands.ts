@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 
-import type { AnyCommand } from '../../../features/commands/command-types.js';
-import { Rejection } from '../../../features/commands/rejection.js';
+import type { AnyCommand } from '../../../commands/command-types.js';
+import { Rejection } from '../../../commands/rejection.js';
 import { CONFIRM } from '../../protocol/commands.js';
 import { REDO, UNDO } from '../../protocol/undo.js';
 import { ServedCommand } from './served-command.js';

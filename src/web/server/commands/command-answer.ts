@@ -1,4 +1,4 @@
-import { explainRefusal } from '../../../features/commands/rejection.js';
+import { explainRefusal } from '../../../commands/rejection.js';
 import type { CommandOutcome } from '../../protocol/commands.js';
 import { toWire } from '../../protocol/wire-values.js';
 import { JSON_HEADERS, type Reply } from '../http/exchange.js';

@@ -1,7 +1,7 @@
-import type { AnyCommand } from '../../../features/commands/command-types.js';
-import { measure } from '../../../features/commands/measure.js';
-import { refuseRecordedSecrets } from '../../../features/commands/recorded-secrets.js';
-import { retentionOf } from '../../../features/commands/remembered-outcomes.js';
+import type { AnyCommand } from '../../../commands/command-types.js';
+import { measure } from '../../../commands/measure.js';
+import { refuseRecordedSecrets } from '../../../commands/recorded-secrets.js';
+import { retentionOf } from '../../../commands/remembered-outcomes.js';
 import { createRecorders } from '../../../store/facade.js';
 import { detached, platform, SESSIONS } from '../../../core/facade.js';
 import { NODE, type NodeInternals } from '../../../fsm/node/node-internals.js';

@@ -1,9 +1,9 @@
-import type { Size } from '../../../features/commands/measure.js';
-import type { CommandRetention } from '../../../features/commands/remembered-outcomes.js';
-import { expiredRefusal, idOfCall, refusalOf, type Call } from '../../../features/commands/run-once.js';
+import type { Size } from '../../../commands/measure.js';
+import type { CommandRetention } from '../../../commands/remembered-outcomes.js';
+import { expiredRefusal, idOfCall, refusalOf, type Call } from '../../../commands/run-once.js';
 import { MemoirError, platform, type Steps } from '../../../core/facade.js';
 import type { CommandRecorder } from '../../../store/facade.js';
-import type { Refusal } from '../../../features/sessions/outcomes.js';
+import type { Refusal } from '../../../commands/sessions/outcomes.js';
 import type { WireCommand } from '../../protocol/commands.js';
 import { digestOf, fromWire } from '../../protocol/wire-values.js';
 import type { Policy } from '../access/policy.js';

@@ -2,7 +2,7 @@
 // outcomes and records of any other. Only what guards the server from the network is left out: the check of origins,
 // `authenticate`, `disconnect`, and the limits on rates and connections.
 
-import { rejectionOfRefusal } from '../../../features/commands/rejection.js';
+import { rejectionOfRefusal } from '../../../commands/rejection.js';
 import { checkOptions, MemoirError, onAbort, show, withCallerId } from '../../../core/facade.js';
 import { trackWrite } from '../../../store/facade.js';
 import type { CommandOutcome, CommandsResponse } from '../../protocol/commands.js';

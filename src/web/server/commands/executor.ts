@@ -1,5 +1,5 @@
-import type { CallWork } from '../../../features/commands/execute-call.js';
-import type { Call, CallResult } from '../../../features/commands/run-once.js';
+import type { CallWork } from '../../../commands/execute-call.js';
+import type { Call, CallResult } from '../../../commands/run-once.js';
 import type { Position } from '../../../core/facade.js';
 import type { StoredRecording } from '../../../store/facade.js';
 import type { CommandRequest } from './command-request.js';

@@ -6,7 +6,7 @@
 
 import { COMMAND_IDS, detached, equalPlain, getOwn, MemoirError, OUTCOMES, settled } from '../../../core/facade.js';
 import type { Position, Steps, Tables, View } from '../../../core/facade.js';
-import type { Call } from '../../../features/commands/run-once.js';
+import type { Call } from '../../../commands/run-once.js';
 import { Run } from '../../../query/facade.js';
 import type { Policy, Row } from '../access/policy.js';
 import { Rights } from '../access/rights.js';

@@ -1,4 +1,4 @@
-import { refusalOf } from '../../../features/commands/run-once.js';
+import { refusalOf } from '../../../commands/run-once.js';
 import { ENCODE_CALL, type ReplicatedFsm } from '../../../fsm/replicated-fsm.js';
 import { OLDER_EVENTS, SETTINGS } from '../../../fsm/setup.js';
 import type { Answer } from '../../../fsm/types.js';

@@ -11,9 +11,9 @@
 //   that deletes some, if that leaves less than the user held on first running out of room.
 
 import { COMMAND_IDS, OUTCOMES, QUOTA_WARNING_SHARE, SESSIONS, type Steps, type View } from '../../../core/facade.js';
-import { bytesOfRow, type OutcomeTally } from '../../../features/commands/outcome-tally.js';
-import { FORGET_MAX, type Call } from '../../../features/commands/run-once.js';
-import type { SessionTables } from '../../../features/commands/session-tables.js';
+import { bytesOfRow, type OutcomeTally } from '../../../commands/outcome-tally.js';
+import { FORGET_MAX, type Call } from '../../../commands/run-once.js';
+import type { SessionTables } from '../../../commands/session-tables.js';
 import type { ServerParts } from '../route.js';
 import type { Job } from './executor.js';
 

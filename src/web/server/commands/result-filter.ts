@@ -1,7 +1,7 @@
 import { detached, isPlainObject, readStale } from '../../../core/facade.js';
 import { namesInAllReleases, STORE_PARTS } from '../../../store/facade.js';
-import type { User } from '../../../features/sessions/caller.js';
-import type { Refusal } from '../../../features/sessions/outcomes.js';
+import type { User } from '../../../commands/sessions/caller.js';
+import type { Refusal } from '../../../commands/sessions/outcomes.js';
 import type { Path } from '../../../query/facade.js';
 import type { HiddenField, Policy, Row } from '../access/policy.js';
 import { withoutPath } from '../access/rights.js';

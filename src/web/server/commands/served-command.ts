@@ -1,5 +1,5 @@
 import { keyAdder } from '../../../core/facade.js';
-import type { AnyCommand, AnyUndoOptions, CommandRecordingOptions } from '../../../features/commands/command-types.js';
+import type { AnyCommand, AnyUndoOptions, CommandRecordingOptions } from '../../../commands/command-types.js';
 import { inputReader, type ReadInput } from '../../protocol/command-input.js';
 import { CONFIRM, type WireCommand } from '../../protocol/commands.js';
 import { digestOfInput } from '../../protocol/definitions.js';

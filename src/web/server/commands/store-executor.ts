@@ -1,7 +1,7 @@
-import { executeCall, type CallStore, type Execution } from '../../../features/commands/execute-call.js';
-import { warnIfImpure } from '../../../features/commands/impure-commands.js';
-import { isRefusedWrite, Rejection, rejectionReason } from '../../../features/commands/rejection.js';
-import { infoOfCall } from '../../../features/commands/run-once.js';
+import { executeCall, type CallStore, type Execution } from '../../../commands/execute-call.js';
+import { warnIfImpure } from '../../../commands/impure-commands.js';
+import { isRefusedWrite, Rejection, rejectionReason } from '../../../commands/rejection.js';
+import { infoOfCall } from '../../../commands/run-once.js';
 import { cloneData, MemoirError, checkCommand } from '../../../core/facade.js';
 import type { ErrorCode, Tables, Transaction, Warn } from '../../../core/facade.js';
 import { internalsOf, REQUIRE_CONFIRMATION, RUN_AFTER_REBUILDS, WARN } from '../../../store/facade.js';

@@ -1,6 +1,6 @@
 // Reads the trace of a request as W3C Trace Context defines it: https://www.w3.org/TR/trace-context/. An invalid value
 // is ignored, and never fails a request.
-import type { TraceContext } from '../../../features/sessions/caller.js';
+import type { TraceContext } from '../../../commands/sessions/caller.js';
 import type { Incoming } from '../http/exchange.js';
 import { invalidOption } from '../limits.js';
 import type { AnyServeOptions } from '../options.js';

@@ -3,7 +3,7 @@
 // - They run through `runOnce` like any command, so each takes at most one step from its stack.
 // - Reading the log is a job of the scheduler, so a user has one such read at a time, and users take turns.
 
-import type { AnyUndoOptions } from '../../../features/commands/command-types.js';
+import type { AnyUndoOptions } from '../../../commands/command-types.js';
 import { MemoirError, settled, type Steps } from '../../../core/facade.js';
 import { COMMAND_STACKS, internalsOf, undoWork, type CommandStacks, type UndoRequest } from '../../../store/facade.js';
 import { UNDO, type UndoInput } from '../../protocol/undo.js';

@@ -1,4 +1,4 @@
-import type { AnyCommand } from '../../../features/commands/command-types.js';
+import type { AnyCommand } from '../../../commands/command-types.js';
 import { invalidOption } from '../limits.js';
 import type { AnyServeOptions } from '../options.js';
 

@@ -1,7 +1,7 @@
 import { detached } from '../../../core/facade.js';
-import type { ViolatedIndex } from '../../../features/commands/rejection.js';
-import type { User } from '../../../features/sessions/caller.js';
-import type { Refusal } from '../../../features/sessions/outcomes.js';
+import type { ViolatedIndex } from '../../../commands/rejection.js';
+import type { User } from '../../../commands/sessions/caller.js';
+import type { Refusal } from '../../../commands/sessions/outcomes.js';
 import { readerOf } from '../../../query/facade.js';
 import type { UniqueViolationData } from '../../protocol/commands.js';
 import type { Policy } from '../access/policy.js';

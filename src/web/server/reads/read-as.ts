@@ -1,5 +1,5 @@
 import { MemoirError, type Position } from '../../../core/facade.js';
-import type { User } from '../../../features/sessions/caller.js';
+import type { User } from '../../../commands/sessions/caller.js';
 import { compileQuery, createQuery, Run, type Query, type ServedResult } from '../../../query/facade.js';
 import { toWire } from '../../protocol/wire-values.js';
 import type { Row } from '../access/policy.js';

@@ -10,7 +10,7 @@ import {
   type Tables,
   type View,
 } from '../../../core/facade.js';
-import type { RememberedOutcomes } from '../../../features/commands/remembered-outcomes.js';
+import type { RememberedOutcomes } from '../../../commands/remembered-outcomes.js';
 import { internalsOf, PAST, REMEMBERED_OUTCOMES, type PastReads, type ReadableStore } from '../../../store/facade.js';
 
 export type ServedStore = ReadableStore<Tables, EventSchemas>;

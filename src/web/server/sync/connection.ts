@@ -1,4 +1,4 @@
-import { appliedSequence, recentClients } from '../../../features/commands/session-tables.js';
+import { appliedSequence, recentClients } from '../../../commands/session-tables.js';
 import { ANY_CLIENT } from '../../protocol/sync.js';
 import { toWire } from '../../protocol/wire-values.js';
 import { host } from '../host.js';

@@ -8,7 +8,7 @@ import type { ReadParts } from '../reads/read-parts.js';
 import type { Charge } from '../resources/memory-account.js';
 import { QueryMeter } from '../resources/query-meter.js';
 import type { Requester } from '../resources/state-reader.js';
-import type { User } from '../../../features/sessions/caller.js';
+import type { User } from '../../../commands/sessions/caller.js';
 import { checksumOf } from './row-changes.js';
 import type { RowEncoder } from './row-encoder.js';
 import { rowSelection } from './row-selection.js';

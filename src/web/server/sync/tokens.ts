@@ -1,5 +1,5 @@
 import type { Position } from '../../../core/facade.js';
-import type { User } from '../../../features/sessions/caller.js';
+import type { User } from '../../../commands/sessions/caller.js';
 import { isSameSignature } from '../../protocol/signature.js';
 import type { SyncResume } from '../../protocol/sync.js';
 import { signerOfSecret } from '../secret.js';

@@ -1,4 +1,4 @@
-import type { User } from '../../../features/sessions/caller.js';
+import type { User } from '../../../commands/sessions/caller.js';
 import { STORE_HEADER } from '../../protocol/store-header.js';
 import { Authenticator, isPromiseLike } from '../authenticator.js';
 import type { Incoming, RequestHead } from '../http/exchange.js';

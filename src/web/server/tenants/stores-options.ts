@@ -1,6 +1,6 @@
-import type { Commands } from '../../../features/commands/command-types.js';
+import type { Commands } from '../../../commands/command-types.js';
 import type { EventSchemas, NoEvents, Tables } from '../../../core/facade.js';
-import type { User } from '../../../features/sessions/caller.js';
+import type { User } from '../../../commands/sessions/caller.js';
 import type { RequestHead } from '../http/exchange.js';
 import { invalidOption } from '../limits.js';
 import { OPTION_NAMES, type AnyServeOptions, type ServeOptions } from '../options.js';

@@ -2,8 +2,8 @@
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 
 import type { MemoirError } from '../../../../src/entries/index.js';
-import { LogTail } from '../../../../src/features/snapshots/merge/log-tail.js';
-import { NetRows } from '../../../../src/features/snapshots/merge/net-rows.js';
+import { LogTail } from '../../../../src/snapshots/merge/log-tail.js';
+import { NetRows } from '../../../../src/snapshots/merge/net-rows.js';
 import type { Store } from '../../model/harness/store-types.js';
 import type { SimulatedDisk } from '../../../support/logs/simulated-disk.js';
 import { mergeAbove, packAllUpdates } from '../../../support/logs/small-thresholds.js';

@@ -1,8 +1,8 @@
 // The budget evicts nearly all batches of a folder's default window, and empties the caches of any store, after writes
 // and in the middle of reads. No answer may change.
-import { shared } from '../../../../src/features/memory-budget/memory-budget-feature.js';
-import { MemoryBudget } from '../../../../src/features/memory-budget/memory-budget.js';
-import { shrinkWindow, windowKind } from '../../../../src/features/memory-budget/store-window.js';
+import { shared } from '../../../../src/history/memory-budget/memory-budget-feature.js';
+import { MemoryBudget } from '../../../../src/history/memory-budget/memory-budget.js';
+import { shrinkWindow, windowKind } from '../../../../src/history/memory-budget/store-window.js';
 import { feature } from '../harness/feature.js';
 import { ON_A_LOG } from '../harness/kinds.js';
 

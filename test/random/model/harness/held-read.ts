@@ -1,5 +1,5 @@
-import { SlicedRead } from '../../../../src/features/past-states/sliced-read.js';
-import { Turns } from '../../../../src/features/past-states/turns.js';
+import { SlicedRead } from '../../../../src/history/sliced-read.js';
+import { Turns } from '../../../../src/history/turns.js';
 import { signal } from './outcome.js';
 
 /** A read goes on by itself after this time, in ms, since another one may have been waiting for its turn already. */

@@ -1,5 +1,5 @@
 // The model: a list of whole states, one for each batch. It has no indexes, no retention and no incremental work.
-import { FORGET_STREAM } from '../../../../src/features/events/stream-state/forget-stream.js';
+import { FORGET_STREAM } from '../../../../src/commands/events/stream-state/forget-stream.js';
 import { matches } from './match.js';
 import { Refusal } from './outcome.js';
 import type { Change, Event, Row, Tools, Tx, Writer } from './store-types.js';

@@ -16,9 +16,9 @@ import {
 } from 'rxjs';
 
 import { handleMessages, MemoirError, type MessageContext } from '../../../../src/entries/index.js';
-import { readCheckpoint } from '../../../../src/features/subscriptions/positions/checkpoint.js';
-import { Emitter } from '../../../../src/features/subscriptions/delivery/emitter.js';
-import type { AnyMessage } from '../../../../src/features/subscriptions/subscription-types.js';
+import { readCheckpoint } from '../../../../src/changes/subscriptions/positions/checkpoint.js';
+import { Emitter } from '../../../../src/changes/subscriptions/delivery/emitter.js';
+import type { AnyMessage } from '../../../../src/changes/subscriptions/subscription-types.js';
 import { idle } from '../../../support/async/background-work.js';
 import { TestRandom } from '../../../support/random/test-random.js';
 import { messagesOf } from '../../../support/stores/subscribers.js';

@@ -2,7 +2,7 @@ import type { Observable, Subscription } from 'rxjs';
 
 import { toCloudEvents } from '../../../../src/entries/formats.js';
 import type { MemoirError } from '../../../../src/entries/index.js';
-import type { AnyMessage } from '../../../../src/features/subscriptions/subscription-types.js';
+import type { AnyMessage } from '../../../../src/changes/subscriptions/subscription-types.js';
 import type { AppNode } from './releases.js';
 import { isUnfit } from './server.js';
 

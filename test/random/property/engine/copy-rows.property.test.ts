@@ -12,7 +12,7 @@ import { UniqueKeyMap } from '../../../../src/engine/indexes/unique-key-map.js';
 import { copyRows, copyRowsInSteps, rowsOf } from '../../../../src/engine/tables/copy-rows.js';
 import { Engine } from '../../../../src/engine/tables/engine.js';
 import { table } from '../../../../src/entries/index.js';
-import { checkEngine } from '../../../../src/features/consistency/check-engine.js';
+import { checkEngine } from '../../../../src/engine/consistency/check-engine.js';
 
 const KEYS = 200;
 const items = table(t.strict({ id: t.string, n: t.number }), {

@@ -5,7 +5,7 @@ import { tableDefinitions } from '../../../../src/core/store-settings.js';
 import { table } from '../../../../src/core/table.js';
 import { applyBatch, revertBatch } from '../../../../src/engine/tables/apply-batch.js';
 import { Engine } from '../../../../src/engine/tables/engine.js';
-import { checkEngine } from '../../../../src/features/consistency/check-engine.js';
+import { checkEngine } from '../../../../src/engine/consistency/check-engine.js';
 
 it('ignores the deletion of a row that is missing, or deleted already', () => {
   const engine = new Engine(tableDefinitions({ notes: table(t.strict({ id: t.string }), { primaryKey: 'id' }) }));

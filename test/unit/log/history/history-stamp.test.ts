@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { describe, expect, it } from 'vitest';
 
 import { createStore, table } from '../../../../src/entries/index.js';
-import { FORK_LINK } from '../../../../src/features/merge/fork-link.js';
+import { FORK_LINK } from '../../../../src/corrections/merge/fork-link.js';
 import { HistoryStamp } from '../../../../src/log/history/history-stamp.js';
 import { internalsOf } from '../../../../src/store/internals.js';
 import { StateReader } from '../../../../src/web/server/resources/state-reader.js';

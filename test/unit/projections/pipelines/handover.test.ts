@@ -1,7 +1,7 @@
 // What a store knows about the comparisons of a pipeline, and how it continues those of a check.
 import { expect, it } from 'vitest';
 
-import { FORK_LINK } from '../../../../src/features/merge/fork-link.js';
+import { FORK_LINK } from '../../../../src/corrections/merge/fork-link.js';
 import { runStepsNow } from '../../../../src/platform/async/steps.js';
 import { SYNC } from '../../../../src/platform/scheduling/pacer.js';
 import { checkedLogOf } from '../../../../src/projections/building/log-input.js';

@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 
 import { openStore, table, type DurableStore } from '../../../../src/entries/index.js';
-import { FORK_LINK } from '../../../../src/features/merge/fork-link.js';
+import { FORK_LINK } from '../../../../src/corrections/merge/fork-link.js';
 import { offsetsIn, type FoundBatches, type OffsetRange } from '../../../../src/log/history/archive.js';
 import { sharedLog } from '../../../../src/storage/blocks/shared-log.js';
 import { runSteps } from '../../../../src/platform/async/steps.js';

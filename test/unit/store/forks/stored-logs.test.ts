@@ -4,7 +4,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createStore, openStore, table, valueProjection } from '../../../../src/entries/index.js';
 import { fileLog } from '../../../../src/entries/log-file.js';
 import { sharedLog } from '../../../../src/entries/log-shared.js';
-import { LoadedState } from '../../../../src/features/snapshots/snapshot-loader.js';
+import { LoadedState } from '../../../../src/snapshots/snapshot-loader.js';
 import { Engine } from '../../../../src/engine/tables/engine.js';
 import { testFolder } from '../../../support/folders/temporary-folders.js';
 import { BlockMedium } from '../../../support/logs/memory-block-store.js';

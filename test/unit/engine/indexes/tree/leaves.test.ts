@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { checkTree, treeEntries } from '../../../../../src/features/consistency/check-tree.js';
+import { checkTree, treeEntries } from '../../../../../src/engine/consistency/check-tree.js';
 import { EntryArray } from '../../../../../src/engine/indexes/tree/entry-array.js';
 import { encodePrefix } from '../../../../../src/engine/indexes/tree/key-prefix.js';
 import { OrderedTree } from '../../../../../src/engine/indexes/tree/ordered-tree.js';

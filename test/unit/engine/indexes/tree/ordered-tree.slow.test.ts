@@ -1,7 +1,7 @@
 import * as t from 'io-ts';
 import { describe, expect, it, vi } from 'vitest';
 
-import { checkTree, treeEntries } from '../../../../../src/features/consistency/check-tree.js';
+import { checkTree, treeEntries } from '../../../../../src/engine/consistency/check-tree.js';
 import { createStore, table } from '../../../../../src/entries/index.js';
 import { encodePrefix } from '../../../../../src/engine/indexes/tree/key-prefix.js';
 import { OrderedTree } from '../../../../../src/engine/indexes/tree/ordered-tree.js';

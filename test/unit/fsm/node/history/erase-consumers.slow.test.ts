@@ -9,7 +9,7 @@ import type { ConsensusListener } from '../../../../../src/entries/fsm.js';
 import { event, type MemoirError } from '../../../../../src/entries/index.js';
 import { fileLog } from '../../../../../src/entries/log-file.js';
 import { serve } from '../../../../../src/entries/server.js';
-import type { AnyMessage } from '../../../../../src/features/subscriptions/subscription-types.js';
+import type { AnyMessage } from '../../../../../src/changes/subscriptions/subscription-types.js';
 import { readUntil } from '../../../../support/servers/served-node.js';
 import { atSwitch } from '../../../../support/state-machines/erasing-nodes.js';
 import { idsOf, Job, testCluster, v1, type TestNode } from '../../../../support/state-machines/nodes.js';

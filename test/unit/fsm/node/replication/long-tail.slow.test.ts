@@ -3,7 +3,7 @@ import { join } from 'node:path';
 
 import { expect, it, onTestFinished, vi } from 'vitest';
 
-import { LogTail } from '../../../../../src/features/snapshots/merge/log-tail.js';
+import { LogTail } from '../../../../../src/snapshots/merge/log-tail.js';
 import { hashesOf, testCluster, type TestNode } from '../../../../support/state-machines/nodes.js';
 
 it('a node merges many entries into its snapshot when it restarts, and keeps their states and hashes', async () => {

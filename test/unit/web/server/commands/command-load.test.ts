@@ -2,7 +2,7 @@ import * as t from 'io-ts';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 
-import { recentClients } from '../../../../../src/features/commands/session-tables.js';
+import { recentClients } from '../../../../../src/commands/session-tables.js';
 import { createStore } from '../../../../../src/entries/index.js';
 import { platform } from '../../../../../src/platform/platform.js';
 import {

@@ -4,7 +4,7 @@ import { z } from 'zod';
 
 import { Rejection } from '../../../../../src/entries/commands.js';
 import { MemoirError } from '../../../../../src/entries/index.js';
-import { appliedSequence } from '../../../../../src/features/commands/session-tables.js';
+import { appliedSequence } from '../../../../../src/commands/session-tables.js';
 import {
   add,
   bankCommands,

@@ -1,5 +1,5 @@
 import { compareKeys, type Key } from '../../../../../../src/codecs/keys/key.js';
-import { checkPartition } from '../../../../../../src/features/consistency/check-history.js';
+import { checkPartition } from '../../../../../../src/engine/consistency/check-history.js';
 import { EntryArray } from '../../../../../../src/engine/indexes/tree/entry-array.js';
 import { VersionedTreeCursor } from '../../../../../../src/engine/indexes/cursors/versioned-tree-cursor.js';
 import {

@@ -1,5 +1,5 @@
 import type { Key } from '../../../../../../src/codecs/keys/key.js';
-import { checkHistory, partitionEntries } from '../../../../../../src/features/consistency/check-history.js';
+import { checkHistory, partitionEntries } from '../../../../../../src/engine/consistency/check-history.js';
 import { EntryArray } from '../../../../../../src/engine/indexes/tree/entry-array.js';
 import { IndexHistory } from '../../../../../../src/engine/indexes/removed-entries/index-history.js';
 import { encodePrefix } from '../../../../../../src/engine/indexes/tree/key-prefix.js';

@@ -1,4 +1,4 @@
-import { checkQueue, queueEntries } from '../../../../../../src/features/consistency/check-history.js';
+import { checkQueue, queueEntries } from '../../../../../../src/engine/consistency/check-history.js';
 import { EntryArray } from '../../../../../../src/engine/indexes/tree/entry-array.js';
 import { RemovalQueue } from '../../../../../../src/engine/indexes/removed-entries/removal-queue.js';
 import {

@@ -1,5 +1,5 @@
 import { compareKeys, type Key } from '../../../../../../src/codecs/keys/key.js';
-import { checkTree, treeEntries } from '../../../../../../src/features/consistency/check-tree.js';
+import { checkTree, treeEntries } from '../../../../../../src/engine/consistency/check-tree.js';
 import type { EntryKeyReader } from '../../../../../../src/engine/indexes/tree/bulk-load.js';
 import { EntryArray } from '../../../../../../src/engine/indexes/tree/entry-array.js';
 import { encodePrefix } from '../../../../../../src/engine/indexes/tree/key-prefix.js';

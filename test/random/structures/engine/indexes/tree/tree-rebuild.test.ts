@@ -6,8 +6,8 @@ import { table } from '../../../../../../src/core/table.js';
 import { DeferredEntries } from '../../../../../../src/engine/indexes/tree/deferred-entries.js';
 import { TreeRebuild } from '../../../../../../src/engine/indexes/tree/tree-rebuild.js';
 import { Engine } from '../../../../../../src/engine/tables/engine.js';
-import { checkEngine } from '../../../../../../src/features/consistency/check-engine.js';
-import { treeEntries } from '../../../../../../src/features/consistency/check-tree.js';
+import { checkEngine } from '../../../../../../src/engine/consistency/check-engine.js';
+import { treeEntries } from '../../../../../../src/engine/consistency/check-tree.js';
 import { TestRandom } from '../../../../../support/random/test-random.js';
 
 const ROWS = 7000;
