@@ -105,8 +105,8 @@ export const DEFAULT = {
     ],
   },
   models: {
-    about: 'every model, with seeds that reach its rare cases; crashes on simulated disks',
-    budget: 390,
+    about: 'the models and the crashes on simulated disks, except for the four longest files',
+    budget: 240,
     // Each has one long file, which would leave a core idle.
     steps: [[structures('test/random/crashes/'), modelsWithFewSeeds('test/random/model/')]],
   },
@@ -201,6 +201,7 @@ export const SUBJECTS = {
       structures(
         'test/random/crashes/storage/file/file-log-crash.',
         'test/random/crashes/storage/backups/interrupted-updates.',
+        'test/random/crashes/store/merged-tail.',
       ),
       integration('test/integration/storage/', 'test/integration/log/', 'test/integration/sqlite/'),
     ],
@@ -233,7 +234,7 @@ export const SUBJECTS = {
       'pack',
       'check_go raftd',
       slow('test/unit/fsm/', 'test/random/property/fsm/', 'test/unit/tools/testing/'),
-      structures('test/random/simulations/fsm/', 'test/random/simulations/tools/'),
+      structures('test/random/crashes/fsm/', 'test/random/simulations/fsm/', 'test/random/simulations/tools/'),
       integration('test/integration/fsm/'),
       "raftd_tests -run '^$'", // only compiles, which would take the processors from the nodes
       ['raftd_tests', cluster('test/package/cluster/')], // both mostly wait for elections
@@ -316,11 +317,14 @@ export const SUBJECTS = {
     ],
   },
   seeds: {
-    about: 'the usual seeds of the models that the stage models runs with fewer',
-    budget: 150,
+    about: 'the models of nodes and releases; the usual seeds of those that the stage models runs with fewer',
+    budget: 400,
     covers: [...FEATURES, 'src/fsm/', 'src/projections/', 'src/tenants/', 'test/random/model/'],
-    // The models that call `seedCount`. The others need all their seeds to reach their rare cases, or have few.
-    steps: ['tests model test/random/model/{chains,nodes,releases,writers}/'],
+    // These models call `seedCount`. The others need all their seeds to reach their rare cases, or have few.
+    steps: [
+      suite('tests', ['model'])('test/random/model/nodes/', 'test/random/model/releases/releases.'),
+      'tests model test/random/model/{chains/,releases/folds,releases/sets/,writers/}',
+    ],
   },
 };
 
