@@ -17,10 +17,10 @@ import { rowWriter, type Write } from './row-writer.js';
 import { updateWriter } from './update-writer.js';
 
 /**
- * Encodes rows as Avro, which other Avro tools can read by the schema in the file's header. It takes half the size of
- * JSON and is faster to read and write. It generates code at run time, so use `json` where a Content Security Policy
- * forbids that. Integers have at most 64 bits: a store on a log refuses larger ones with `RowInvalid`, and a store in
- * memory that has one cannot encode its snapshot.
+ * Encodes rows as Avro. Other Avro tools can parse a file by the schema in its header, but cannot get the updated rows
+ * that a folder stores as edits. Avro takes half the size of JSON and is faster to read and write. The codec generates
+ * code at run time, so use `json` where a Content Security Policy forbids that. Integers have at most 64 bits: a store
+ * on a log refuses larger ones with `RowInvalid`, and a store in memory that has one cannot encode its snapshot.
  */
 export const avro: ByteCodec = {
   name: 'avro',
