@@ -17,7 +17,8 @@ export interface RestoreBackupOptions {
   readonly at?: number | Date | undefined;
   /**
    * Required if the backup records releases after `at`: `'keep'` to continue with the newest release, or `'forget'` to
-   * return to the release that ran at that time. Default: none; `'forget'` for a node of memoir 0.13 or earlier.
+   * return to the release that ran at that time. Default: none. For the backup of a node of memoir 0.13 or earlier,
+   * omitting the option means `'forget'`.
    */
   readonly laterReleases?: 'keep' | 'forget' | undefined;
   /**
