@@ -330,6 +330,7 @@ export const NIGHTLY = {
     about: 'Firefox and WebKit; all of csp and browser',
     needs: ['browsers'],
     steps: [
+      'pack',
       suite('tests', ['webdriver'])('test/integration/browsers/'),
       'tests integration examples/tutorial',
       'tests csp',

@@ -11,7 +11,7 @@ const { output } = await build({
   logLevel: 'warn',
   build: {
     write: false,
-    target: 'esnext',
+    target: 'es2025',
     minify: false,
     // The handler serves these names only, and its Content-Security-Policy allows neither inline scripts nor `data:`.
     assetsDir: '',

@@ -7,6 +7,8 @@ import { fileURLToPath } from 'node:url';
 
 import { build, esmExternalRequirePlugin, normalizePath } from 'vite';
 
+import { disposeSymbols } from './dispose-symbols.mjs';
+
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const manifest = JSON.parse(readFileSync(`${root}package.json`, 'utf8'));
 
@@ -68,11 +70,12 @@ await build({
   resolve: { alias: [{ find: /^avsc$/, replacement: 'avsc/etc/browser/avsc-types.js' }] },
   ssr: { noExternal: true },
   // avsc calls `require` for these, which fails once esbuild has bundled a program as an ES module.
-  plugins: [esmExternalRequirePlugin({ external: ['buffer', 'crypto', 'util'] }), folderCodecByHost],
+  plugins: [esmExternalRequirePlugin({ external: ['buffer', 'crypto', 'util'] }), folderCodecByHost, disposeSymbols],
   build: {
     ssr: true,
     emptyOutDir: false,
-    target: 'esnext',
+    // Compiles `using`, which Safari has only since 27.3. The oldest supported browsers have all syntax of ES2025.
+    target: 'es2025',
     minify: false,
     sourcemap: true,
     license: { fileName: 'licenses.md' },

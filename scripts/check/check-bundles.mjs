@@ -1,5 +1,6 @@
 // Bundles a small program for each entry that runs in browsers, from the built package and with its peers, as a user
-// would. Fails if a bundle is too large, needs a module of Node, or does not run without Node's globals.
+// would. Fails if a bundle is too large, needs a module of Node, or does not run without Node's globals. Also
+// fails if a built file needs `using` or its built-ins, which the oldest supported Safari lacks.
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -40,7 +41,17 @@ const PROGRAMS = [
       client.run('add', 't1').catch(() => {});
       client.close();`,
   },
-  { entry: 'memoir', kBMax: 431, prints: [0, 1], source: storeFrom('memoir') },
+  { entry: 'memoir', kBMax: 432, prints: [0, 1], source: storeFrom('memoir') },
+  {
+    entry: 'using with memoir/core',
+    above: 'memoir/core',
+    kBMax: 1,
+    prints: [0, 1, 'closed'],
+    source: `
+      ${storeFrom('memoir/core')}
+      store.close = () => print('closed');
+      { using closing = store; }`,
+  },
   {
     entry: 'schedule of memoir',
     above: 'memoir/core',
@@ -106,7 +117,7 @@ const PROGRAMS = [
   },
   {
     entry: 'memoir/fsm',
-    kBMax: 474,
+    kBMax: 445,
     prints: [1],
     source: `
       import * as t from 'io-ts';
@@ -154,6 +165,7 @@ async function bundle(contents) {
     bundle: true,
     minify: true,
     platform: 'browser',
+    supported: { using: false },
     write: false,
     // A chunk can import another for nothing but an inlined constant. Within node_modules, esbuild does not warn of it.
     logOverride: { 'ignored-bare-import': 'silent' },
@@ -161,27 +173,40 @@ async function bundle(contents) {
   return outputFiles[0].text;
 }
 
-/** Runs a bundle with globals that browsers have, and returns what it has printed. */
+/** The symbols cannot be deleted, so this replaces `Symbol` by a function that has all its other properties. */
+const REMOVE_DISPOSAL = `{
+  const { dispose, asyncDispose, ...others } = Object.getOwnPropertyDescriptors(Symbol);
+  globalThis.Symbol = Object.defineProperties(Symbol.bind(), others);
+  for (const name of ['DisposableStack', 'AsyncDisposableStack', 'SuppressedError']) delete globalThis[name];
+}`;
+
+/** Runs a bundle with globals that all supported browsers have, and returns what it has printed. */
 function run(code) {
   const printed = [];
   const web = { AbortController, console, crypto, performance, queueMicrotask, TextDecoder, TextEncoder };
   const globals = { ...web, setTimeout, clearTimeout, print: (value) => printed.push(value) };
-  runInNewContext(code, globals);
+  runInNewContext(REMOVE_DISPOSAL + code, globals);
   return printed;
 }
 
-/** The bundler appends `$1` to the second class of a name, which `console.log` and stack traces would show. */
-function renamedClasses() {
-  const dist = new URL('../../dist/', import.meta.url);
-  const files = readdirSync(dist, { recursive: true }).filter(
-    (file) => file.endsWith('.js') && !file.startsWith('cli'),
-  );
-  return files.flatMap(
-    (file) => readFileSync(new URL(file, dist), 'utf8').match(/\w+(?=\$\d+ = class (\{|extends))/g) ?? [],
-  );
+const dist = new URL('../../dist/', import.meta.url);
+const builtFiles = readdirSync(dist, { recursive: true, encoding: 'utf8' })
+  .filter((file) => file.endsWith('.js') && !file.startsWith('cli'))
+  .map((file) => ({ file, text: readFileSync(new URL(file, dist), 'utf8') }));
+
+function assertAbsent(pattern, problem) {
+  const found = builtFiles.flatMap(({ file, text }) => (text.match(pattern) ?? []).map((match) => `${file}: ${match}`));
+  assert.deepEqual(found, [], problem);
 }
 
-assert.deepEqual(renamedClasses(), [], 'two classes have the same name: rename one');
+// The bundler appends `$1` to the second class of a name, which `console.log` and stack traces would show.
+assertAbsent(
+  /\w+(?=\$\d+ = class (\{|extends))|(?<=\bclass )\w+(?=\$\d)/g,
+  'two classes have the same name: rename one',
+);
+assertAbsent(/(?<=^\s*|await |for \()using [\w$]+ (=|of)/gm, 'a `using` declaration is not compiled');
+assertAbsent(/(?<!")Symbol\.(dispose|asyncDispose)\b(?! \?\?)/g, 'a symbol for disposal has no fallback');
+assertAbsent(/new (Async)?DisposableStack|new SuppressedError/g, 'the oldest supported Safari lacks this class');
 
 const sizes = new Map();
 for (const { entry, above, kBMax, prints, source } of PROGRAMS) {

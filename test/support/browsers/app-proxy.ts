@@ -5,7 +5,7 @@ import { text } from 'node:stream/consumers';
 import { expect, onTestFinished } from 'vitest';
 
 import { listen } from '../network/listen.js';
-import { withCurrentFeatures } from './current-features.js';
+import { MISSING_IN_WEBKIT } from './current-features.js';
 
 /** Runs before the script of the page. WebDriver has no command that returns the errors of a page. */
 const REPORTER = `{
@@ -17,7 +17,7 @@ const REPORTER = `{
 `;
 
 async function* prepareScript(script: AsyncIterable<Buffer>): AsyncGenerator<string> {
-  yield REPORTER + (await withCurrentFeatures(await text(script)));
+  yield REPORTER + MISSING_IN_WEBKIT + (await text(script));
 }
 
 /**

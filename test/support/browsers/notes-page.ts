@@ -1,9 +1,9 @@
 // A page with a store in IndexedDB, and a second connection to the database of its log.
 
 import * as t from 'io-ts';
+import { openStore, table } from 'memoir';
+import { indexedDbLog } from 'memoir/log/indexeddb';
 
-import { openStore, table } from '../../../src/entries/index.js';
-import { indexedDbLog } from '../../../src/entries/log-indexeddb.js';
 import type { LogContent } from '../../../src/storage/indexeddb/stored-blocks.js';
 import { answerTo, IndexedDb } from '../../../src/platform/browser/indexed-db.js';
 

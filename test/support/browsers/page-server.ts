@@ -1,19 +1,28 @@
-import { join } from 'node:path';
+import { readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 
-import { build, type Plugin } from 'esbuild';
+import { build, transform } from 'esbuild';
 
 import { listen } from '../network/listen.js';
 import { root } from '../repository/repository.js';
-import { withCurrentFeatures } from './current-features.js';
+import { MISSING_IN_WEBKIT } from './current-features.js';
 
-/** Does for the sources what `#folder-codec` in package.json does for the package: browsers cannot load avsc. */
-const withoutAvro: Plugin = {
-  name: 'without Avro',
-  setup(bundler) {
-    const path = join(root, 'src/store/node/folder-codec-absent.ts');
-    bundler.onResolve({ filter: /\/folder-codec\.js$/ }, () => ({ path }));
-  },
-};
+/** Bundles a script with the built package. It compiles `using` only in the script, not in memoir's files. */
+async function bundle(path: string): Promise<string> {
+  const { code } = await transform(readFileSync(path, 'utf8'), { loader: 'ts', supported: { using: false } });
+  const { outputFiles } = await build({
+    stdin: { contents: code, resolveDir: dirname(path) },
+    // Otherwise the `paths` of tsconfig.json lead to the sources.
+    tsconfigRaw: {},
+    bundle: true,
+    // `memoir/testing` imports these only when it starts a process.
+    external: ['node:child_process', 'node:url'],
+    globalName: 'page',
+    write: false,
+    logLevel: 'error',
+  });
+  return outputFiles[0]!.text;
+}
 
 /**
  * Serves a page that runs a script, until the end of the test, and returns its URL. A request for `/clear` makes the
@@ -22,10 +31,7 @@ const withoutAvro: Plugin = {
  * @param script its path in the repository. The page has its exports in the global `page`.
  */
 export async function servePage(script: string): Promise<string> {
-  const entryPoints = [join(root, script)];
-  const plugins = [withoutAvro];
-  const { outputFiles } = await build({ entryPoints, plugins, bundle: true, globalName: 'page', write: false });
-  const code = await withCurrentFeatures(outputFiles[0]!.text);
+  const code = MISSING_IN_WEBKIT + (await bundle(join(root, script)));
   return listen(({ url }, response) => {
     const isScript = url === '/page.js';
     if (url === '/clear') response.setHeader('clear-site-data', '"storage"');

@@ -1,12 +1,12 @@
 // A page that disposes of each kind of memoir's objects with `using`.
 
 import * as t from 'io-ts';
-
-import { connect } from '../../../src/entries/client.js';
-import { commandOn } from '../../../src/entries/commands.js';
-import { createFsm } from '../../../src/entries/fsm.js';
-import { createStore, openReplica, openStore, readSnapshot, table } from '../../../src/entries/index.js';
-import { indexedDbLog } from '../../../src/entries/log-indexeddb.js';
+import { createStore, openReplica, openStore, readSnapshot, table } from 'memoir';
+import { connect } from 'memoir/client';
+import { commandOn } from 'memoir/commands';
+import { createFsm, openNode } from 'memoir/fsm';
+import { indexedDbLog } from 'memoir/log/indexeddb';
+import { localCluster } from 'memoir/testing';
 
 const tables = { notes: table(t.strict({ id: t.string }), { primaryKey: 'id' }) };
 const commands = { add: commandOn(tables)(t.string, (tx, id) => void tx.notes.insert({ id })) };
@@ -34,3 +34,15 @@ export async function dispose(): Promise<string[]> {
   }
   return [...closed].reverse();
 }
+
+/** Runs a command on a node, whose own code has `using` declarations, and returns the number of rows. */
+export async function runOnNode(): Promise<number> {
+  await using node = await openNode({ tables, commands, consensus: localCluster().member('n1') });
+  await node.run('add', 'a');
+  return await node.read((db) => db.notes.size);
+}
+
+const ownNames = () => [globalThis, Symbol].flatMap((object) => Object.getOwnPropertyNames(object));
+
+/** The names of the built-ins for disposal that the page has. */
+export const builtIns = (): string[] => ownNames().filter((name) => /dispos|^SuppressedError$/i.test(name));
