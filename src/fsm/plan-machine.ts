@@ -30,7 +30,7 @@ import { CommandGuard } from './command-guard.js';
 import { DefinitionGate } from './definition-gate.js';
 import { EntryApplier, type EntryApplierParts } from './entry-applier.js';
 import type { AnyFsmOptions } from './fsm-options.js';
-import { modeOfOldEntries } from './old-mode.js';
+import { modeOfOldEntries } from './upgrade/old-mode.js';
 import type { FsmParts } from './replicated-fsm.js';
 import { SETUP_COMMANDS, setupCommands } from './setup.js';
 

@@ -26,13 +26,7 @@ export type { VerifiedSnapshot } from '../snapshots/verified-snapshot.js';
 export type { Firing } from './state-machines/machine-timers.js';
 export { MachineSetup } from './state-machines/machine-setup.js';
 export { refuseDropAll } from '../snapshots/encoding/encoding-feature.js';
-export {
-  hasOldRules,
-  oldRules,
-  switchedRules,
-  withOldRules,
-  type PreviousOptions,
-} from './state-machines/recorded-rules.js';
+export { hasOldRules, oldRules, switchedRules, withOldRules, type PreviousOptions } from './upgrade/recorded-rules.js';
 export { AS_BACKUP } from './state-machines/bare-restore.js';
 export { DROP_UNDEFINED, MACHINE, type MachineSettings } from './state-machines/machine-settings.js';
 export type { IndexStats, StoreStats, TableStats } from './statistics/stats.js';
@@ -84,20 +78,15 @@ export { isInHistory } from '../changes/subscriptions/positions/copy-validity.js
 export type { StoreEffects } from '../changes/effects/control-types.js';
 export { trackWrite } from '../changes/effects/handler-transactions.js';
 export { DEFAULT_KEEP, type Keep } from '../log/retention/retention-options.js';
-export {
-  activeReleaseIn,
-  RECORD_DIGEST,
-  releaseSequences,
-  type ActiveRelease,
-  type Digests,
-} from '../log/system-catalog/active-release.js';
+export { activeReleaseIn, RECORD_DIGEST, releaseSequences, type ActiveRelease } from '../log/upgrade/active-release.js';
+export type { Digests } from '../log/system-catalog/definitions.js';
 export { deletedBeforeIn, deletedOffsetIn, deletionSequences } from '../log/system-catalog/deleted-history.js';
 export { endOfLineage, recoverySequences } from '../log/system-catalog/recoveries.js';
-export { adoptedOffset, listedOffset, startEntries } from '../log/system-catalog/subscription-starts.js';
-export { differences, digestsOf } from './state-machines/active-release.js';
+export { adoptedOffset, listedOffset, startEntries } from '../log/upgrade/subscription-starts.js';
+export { differences, digestsOf } from './state-machines/definition-digests.js';
 export type { MachineDefinitions } from './state-machines/machine-digests.js';
 export { conflictsBetween, type RecordedDefinitions } from './state-machines/recorded-definitions.js';
-export { summarizeSnapshot } from './state-machines/snapshot-summary.js';
+export { summarizeSnapshot } from './upgrade/snapshot-summary.js';
 export { asChunks } from '../codecs/bytes/byte-arrays.js';
 export type { NodeFolder } from '../log/stored/node-log.js';
 export { erasedBeforeIn } from '../log/system-catalog/erasures.js';
@@ -148,7 +137,7 @@ export { appendInternal, type InternalWrites } from './node/append-internal.js';
 export type { BatchSequences, Sequences } from '../log/system-catalog/sequences.js';
 export type { FullParts } from './full-parts.js';
 export { TIMER_STATEMENTS, type HasTimerStatements } from '../commands/timers/timer-statements.js';
-export { hashOfState, OldNodeWrites, snapshotOfLog } from './node/old-node-writes.js';
+export { hashOfState, OldNodeWrites, snapshotOfLog } from './upgrade/old-node-writes.js';
 export { sequencesToName } from '../log/system-catalog/environment.js';
 export { nodeFolderOf } from './node/node-folder-of.js';
 export { fieldNames, namesInAllReleases } from '../releases/schema-changes/other-names.js';

@@ -31,7 +31,7 @@ import { refuseOutdated } from '../projections/building/projection-versions.js';
 import { adoptProjections } from '../projections/building/stored-projections.js';
 import { approximateBytes } from '../snapshots/encoding/stored-batches.js';
 import { keepReaders, skipBackfill } from '../projections/building/skip-backfill.js';
-import { deferBuilds } from '../projections/building/deferred-builds.js';
+import { deferBuilds } from '../projections/upgrade/deferred-builds.js';
 
 /** A state that was read under the current definitions, from a snapshot or from a log. */
 type ConvertedState = Pick<LoadedState, 'engine' | 'head' | 'at' | 'rows' | 'sequences' | 'tables' | 'releases'>;

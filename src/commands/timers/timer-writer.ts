@@ -14,7 +14,7 @@ import { checkStream } from '../events/emitted-events.js';
 import { EmittingTransaction, eventsOf } from '../events/transaction-events.js';
 import { checkTimerCommand } from './check-command.js';
 import { checkMilliseconds, checkSchedule, checkTimerKey } from './check-schedule.js';
-import { withOverdueRun } from './overdue-run.js';
+import { withOverdueRun } from '../upgrade/overdue-run.js';
 import { scheduledNext, timerIdOf, withScheduledNext, withTimerId } from './timer-meta.js';
 import type { TimerRow } from './timer-row.js';
 import { timerTableIn } from './timer-table.js';

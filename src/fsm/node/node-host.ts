@@ -29,7 +29,7 @@ import { Deadline } from './runtime.js';
 import type { MemberStatus, NodeStatus } from './status-types.js';
 
 import type { Subscription } from 'rxjs';
-import { Upgrade } from './upgrade/upgrade.js';
+import { Upgrade } from '../upgrade/upgrade.js';
 
 /** The codes with which a store refuses the program itself, or finds its folder broken. They end the opening. */
 const FATAL: readonly string[] = ['DefinitionInvalid', 'OptionInvalid', 'Damaged', 'FormatUnknown', 'LogRefused'];

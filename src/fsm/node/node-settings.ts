@@ -12,7 +12,7 @@ import {
   type FullSettings,
 } from '../../store/facade.js';
 import type { AnyFsmOptions } from '../fsm-options.js';
-import { modeOfOldEntries, withoutMode } from '../old-mode.js';
+import { modeOfOldEntries, withoutMode } from '../upgrade/old-mode.js';
 import type { ConsensusPlan } from './consensus.js';
 import type { NodeOptions, Release } from './node-types.js';
 import { REAL_RUNTIME, RUNTIME, type Runtime } from './runtime.js';

@@ -2,12 +2,10 @@
 // knows its names and encoding; both are stored data. This file has the rules that span kinds.
 // See docs/design/architecture.md#the-system-catalog.
 //
-//   active-release.ts           the release that a cluster ran, up to memoir 0.13
 //   attempts.ts                 the attempts of deliveries that have begun after a crash
 //   definitions.ts              the definitions of a state machine without a release
 //   deleted-history.ts          how much history all nodes delete
 //   environment.ts              the environment that a log belongs to
-//   erased-lineages.ts          where erasures in a cluster ended lineages, up to memoir 0.13
 //   erasures.ts                 the newest erasure
 //   fingerprints.ts             the last batch, and the code, of the snapshot of a background projection
 //   incomplete-ranges.ts        the states from which erasures have removed rows of a projection
@@ -23,10 +21,15 @@
 //   restores.ts                 where the deliveries after a restore begin
 //   rules.ts                    the outcome rules of a state machine without a release
 //   streams.ts                  which event streams are state, and whether one was forgotten
-//   subscription-starts.ts      where the subscriptions of a cluster began, up to memoir 0.13
 //   timers.ts                   the serial numbers of timers
 //   upgrade-facts.ts            what a finished upgrade has read, and which release ran it
 //   upgrade-progress.ts         which upgrades have run, and how far
+//
+// The kinds of the clusters of memoir 0.13 and earlier are in src/log/upgrade:
+//
+//   active-release.ts           the release that a cluster ran
+//   erased-lineages.ts          where erasures in a cluster ended lineages
+//   subscription-starts.ts      where the subscriptions of a cluster began
 
 import { ATTEMPT_PREFIX } from './attempts.js';
 import { ENVIRONMENT_PREFIX } from './environment.js';

@@ -13,7 +13,7 @@ import { FolderIndexes } from './segment-indexes/folder-indexes.js';
 import { decodeLockRecord } from './lock/lock-record.js';
 import { isOwnerAlive } from './lock/previous-owner.js';
 import { lockNumbers, lockPath } from './lock/writer-lock.js';
-import { readVerdict } from './node/agreement-file.js';
+import { readVerdict } from './upgrade/agreement-file.js';
 import { logFilesOf } from './recovery/log-reset.js';
 import { scanToEnd } from './recovery/torn-write.js';
 import { readShutdownMarker } from './recovery/shutdown-marker.js';

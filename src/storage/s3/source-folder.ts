@@ -10,7 +10,7 @@ import { isUnfinishedCopy, NODE_MARK, segmentsIn } from '../file/files/file-name
 import { filePositionStore } from '../file/files/file-position-store.js';
 import { listIfExists, syncIfAllowed } from '../file/host/disk.js';
 import type { Host } from '../file/host/host.js';
-import { readVerdict } from '../file/node/agreement-file.js';
+import { readVerdict } from '../file/upgrade/agreement-file.js';
 import { readDeletions } from '../file/node/node-mark.js';
 
 type Follower = FrozenLog['log'] & Awaited<ReturnType<typeof followFileLog>>;

@@ -2,10 +2,10 @@ import { readHead } from '../../codecs/bytes/avro-container.js';
 import { ByteReader } from '../../codecs/bytes/byte-reader.js';
 import { ValueError } from '../../codecs/bytes/value-error.js';
 import type { ReadableLog } from '../../log/byte-log.js';
-import { isLogOfNode } from '../file/backup/later-releases.js';
 import { readIntactSnapshot, usableSnapshots } from '../file/backup/verify-contents.js';
 import type { Disk } from '../file/host/disk.js';
-import { isDamage, isNeededByNode } from '../file/node/node-snapshots.js';
+import { isDamage } from '../file/node/node-snapshots.js';
+import { isLogOfNode, isNeededByNode } from '../file/upgrade/old-node-logs.js';
 import { checksumOf } from './blobs.js';
 
 export interface SourceSnapshot {

@@ -4,10 +4,10 @@
 
 import { NO_EVENTS } from '../../log/format/batch-coder.js';
 import { withoutDefinitions } from '../../log/system-catalog/definitions.js';
-import { historyOf } from '../../log/system-catalog/erased-lineages.js';
-import { recoverySequences } from '../../log/system-catalog/recoveries.js';
+import { recoveredLineages, recoverySequences } from '../../log/system-catalog/recoveries.js';
 import { rulesVersionIn } from '../../log/system-catalog/rules.js';
 import type { Sequences } from '../../log/system-catalog/sequences.js';
+import { erasedEnds } from '../../log/upgrade/erased-lineages.js';
 import { MemoirError, show } from '../../platform/errors.js';
 import { platform } from '../../platform/platform.js';
 import { inSlices, SLICE_MS } from '../../platform/scheduling/time-slices.js';
@@ -66,4 +66,9 @@ function beginLog({ log, metadata }: Parts, loaded: LoadedState, earlier: string
   const id = { id: '0', offset, at };
   loaded.ids.splice(0, Infinity, id);
   loaded.newestBatch({ ...id, meta: { index: 0, term: 0 }, changes: [], events: NO_EVENTS });
+}
+
+/** A lineage, and all those that its state records as its predecessors. */
+function historyOf(lineage: string, sequences: Sequences): readonly string[] {
+  return [lineage, ...recoveredLineages(sequences), ...erasedEnds(sequences).map((end) => end.lineage)];
 }

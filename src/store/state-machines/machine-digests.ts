@@ -9,9 +9,15 @@ import { systemTable } from '../../codecs/schema/table-roles.js';
 import { allFieldsOf } from '../../codecs/shapes/named-shapes.js';
 import type { Shape } from '../../codecs/shapes/shape.js';
 import { constantText, declaredValues } from '../../codecs/standard-schema/declared-values.js';
-import type { Digests } from '../../log/system-catalog/active-release.js';
-import { digestsOf, indexText, numberOf, type DigestedDefinitions, type DigestedSettings } from './active-release.js';
-import { RULES_DIGEST } from './recorded-rules.js';
+import type { Digests } from '../../log/system-catalog/definitions.js';
+import {
+  digestsOf,
+  indexText,
+  numberOf,
+  type DigestedDefinitions,
+  type DigestedSettings,
+} from './definition-digests.js';
+import { RULES_DIGEST } from '../upgrade/recorded-rules.js';
 
 export interface MachineDefinitions extends DigestedDefinitions {
   /** The codec of the entries. On a node, that of the store is the one of its folder. */

@@ -2,9 +2,9 @@ import type { CommandSettings } from '../../commands/commands-feature.js';
 import type { EventParts } from '../../commands/events/events-feature.js';
 import type { QuotaParts } from '../../constraints/quotas/quotas-feature.js';
 import type { TimerParts } from '../../commands/timers/timers-feature.js';
-import type { DigestedSettings } from './active-release.js';
+import type { DigestedSettings } from './definition-digests.js';
 import type { PurityWatch } from './purity-watch.js';
-import type { UnrecordedRules } from './recorded-rules.js';
+import type { UnrecordedRules } from '../upgrade/recorded-rules.js';
 
 export type MachineParts = EventParts &
   QuotaParts &

@@ -1,7 +1,7 @@
 import type { OutcomeRules } from '../../core/outcome-rules.js';
 import type { HaltCommand } from '../../commands/events/stream-state/local-stream.js';
 import type { MachineSetup } from './machine-setup.js';
-import type { UnrecordedRules } from './recorded-rules.js';
+import type { UnrecordedRules } from '../upgrade/recorded-rules.js';
 
 /** The key of an option that only `memoir/fsm` and its forks pass. Its value is `MachineSettings`. */
 export const MACHINE = Symbol.for('memoir.machine');

@@ -1,6 +1,5 @@
 import type { AnyBatch } from '../../log/batch.js';
-import type { Digests } from '../../log/system-catalog/active-release.js';
-import { definitionsIn, replaceDefinitions } from '../../log/system-catalog/definitions.js';
+import { definitionsIn, replaceDefinitions, type Digests } from '../../log/system-catalog/definitions.js';
 import type { NamedLimits } from '../../log/system-catalog/limits.js';
 import { recoveredLineages } from '../../log/system-catalog/recoveries.js';
 import type { Sequences } from '../../log/system-catalog/sequences.js';
@@ -19,7 +18,7 @@ import type { MachineParts } from './machine-parts.js';
 import { MachineTimers } from './machine-timers.js';
 import type { PurityWatch } from './purity-watch.js';
 import { RecordedDefinitions } from './recorded-definitions.js';
-import { RuleSwitch } from './rule-switch.js';
+import { RuleSwitch } from '../upgrade/rule-switch.js';
 
 /** The options of a node that must be the same on all of them. */
 interface Settings {

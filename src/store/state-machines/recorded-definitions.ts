@@ -1,10 +1,9 @@
 // Compares the definitions of a machine without a release with those that its log has recorded. They must be equal,
 // except for additions, which either side may lack until an entry uses them.
 
-import type { Digests } from '../../log/system-catalog/active-release.js';
-import { definitionsIn } from '../../log/system-catalog/definitions.js';
+import { definitionsIn, type Digests } from '../../log/system-catalog/definitions.js';
 import { MemoirError } from '../../platform/errors.js';
-import { differences } from './active-release.js';
+import { differences } from './definition-digests.js';
 import { isAddition, machineDigests, type MachineDefinitions } from './machine-digests.js';
 import type { MachineParts } from './machine-parts.js';
 

@@ -3,7 +3,7 @@ import type { Tables } from '../../codecs/definitions/table-types.js';
 import { FORK_LINK, type ForkLink } from '../../corrections/merge/fork-link.js';
 import { checkTypes } from '../../corrections/merge/run-merge.js';
 import { hasPath } from '../../commands/recorded-commands/omitted-fields.js';
-import { hasRecorded } from '../../log/system-catalog/active-release.js';
+import { hasRecorded } from '../../log/upgrade/active-release.js';
 import type { FullParts } from '../../store/full-parts.js';
 import { internalsOf } from '../../store/internals.js';
 import { checkOptions, MemoirError, show } from '../../platform/errors.js';

@@ -33,7 +33,7 @@ import { Sender } from './queue/sender.js';
 import { ServerReads } from './network/server-reads.js';
 import { ClientStorage } from './storage/storage.js';
 import { isDeleted, type StoredState } from './storage/stored-content.js';
-import { UnnamedStorage } from './storage/unnamed-storage.js';
+import { UnnamedStorage } from './upgrade/unnamed-storage.js';
 import { usablePart } from './storage/usable-part.js';
 import { statusOf } from './status.js';
 import { Subscriptions } from './subscriptions.js';

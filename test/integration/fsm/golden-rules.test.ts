@@ -3,7 +3,7 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import { readHead } from '../../../src/codecs/bytes/avro-container.js';
 import { ByteReader } from '../../../src/codecs/bytes/byte-reader.js';
 import { createFsm } from '../../../src/entries/fsm.js';
-import { OldMachine } from '../../../src/fsm/node/upgrade/old-machine.js';
+import { OldMachine } from '../../../src/fsm/upgrade/old-machine.js';
 import { program, summaryOf } from '../../compatibility/golden/generators/nodes/rules-e1a2723.js';
 import { shop, written } from '../../compatibility/golden/generators/nodes/stamped.js';
 import type { StoredLog } from '../../compatibility/golden/generators/releases/clusters-1f6edc7.js';

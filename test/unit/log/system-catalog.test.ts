@@ -1,7 +1,7 @@
 // The names and values in this file are stored data. If one has to change, existing logs no longer open correctly.
 import { describe, expect, it } from 'vitest';
 
-import { activeReleaseIn, releaseSequences } from '../../../src/log/system-catalog/active-release.js';
+import { activeReleaseIn, releaseSequences } from '../../../src/log/upgrade/active-release.js';
 import { attemptMarks, setAttemptMark } from '../../../src/log/system-catalog/attempts.js';
 import { deletionSequences } from '../../../src/log/system-catalog/deleted-history.js';
 import { environmentIn, sequencesToName } from '../../../src/log/system-catalog/environment.js';
@@ -45,7 +45,7 @@ import type {
   Sequences,
 } from '../../../src/log/system-catalog/sequences.js';
 import { recordForgottenStream, recordStreamPrefix } from '../../../src/log/system-catalog/streams.js';
-import { adoptedOffset, listedOffset, startEntries } from '../../../src/log/system-catalog/subscription-starts.js';
+import { adoptedOffset, listedOffset, startEntries } from '../../../src/log/upgrade/subscription-starts.js';
 import { isCounter } from '../../../src/log/system-catalog/timers.js';
 import {
   recordGuarded,

@@ -4,12 +4,12 @@ import { expect, it } from 'vitest';
 
 import { filesIn } from '../../support/repository/repository.js';
 
-const FOLDER = 'src/log/system-catalog';
+const FOLDERS = ['src/log/system-catalog', 'src/log/upgrade'];
 
 const sources = ['src', 'cli/src']
   .flatMap((folder) => filesIn(folder, (path) => path.endsWith('.ts')))
   .map(({ path, text }) => ({ path, text, code: text.replaceAll(/^\s*(\/?\*|\/\/).*/gm, '') }));
-const catalog = sources.filter(({ path }) => path.startsWith(FOLDER));
+const catalog = FOLDERS.flatMap((folder) => sources.filter(({ path }) => path.startsWith(folder)));
 const others = sources.filter((one) => !catalog.includes(one));
 const kinds = catalog.filter(({ path }) => !['kinds.ts', 'sequences.ts'].includes(posix.basename(path)));
 
@@ -43,7 +43,7 @@ it('only the system catalog spells the names of reserved sequences', () => {
 });
 
 it('only the system catalog builds and parses those names', () => {
-  const importsEncoding = /\{[^{}]*(_PREFIX|entriesUnder|valueIn)\b[^{}]*\} from '[^']*system-catalog\//;
+  const importsEncoding = /\{[^{}]*(_PREFIX|entriesUnder|valueIn)\b[^{}]*\} from '[^']*(system-catalog|log\/upgrade)\//;
   const found = others.filter(({ code }) => importsEncoding.test(code)).map(({ path }) => path);
   // The error of `nextId` shows the reserved prefix.
   expect(found).toEqual(['src/txn/transaction.ts']);

@@ -28,7 +28,7 @@ import type { FolderFollower } from '../replication/folder-follower.js';
 import { encodeMessage, type Claim } from '../replication/messages.js';
 import { sleep, Wakeup } from '../runtime.js';
 import type { NodeStatus } from '../status-types.js';
-import type { Upgrade } from '../upgrade/upgrade.js';
+import type { Upgrade } from '../../upgrade/upgrade.js';
 import { Deploy } from './deploy.js';
 import { MemberReports, REPORT_MS, type Acknowledgement, type Report } from './member-reports.js';
 import { RequiredIndexes } from './required-indexes.js';

@@ -2,7 +2,7 @@ import type { Constraint } from '../../../store/facade.js';
 import type { Member } from '../consensus.js';
 import type { Runtime } from '../runtime.js';
 import type { MemberStatus, NodeStatus } from '../status-types.js';
-import type { OldMember } from '../upgrade/first-leader.js';
+import type { OldMember } from '../../upgrade/first-leader.js';
 
 /** The time between two reports of a member, in ms. */
 export const REPORT_MS = 500;

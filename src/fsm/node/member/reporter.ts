@@ -9,7 +9,7 @@ import type { FolderFollower } from '../replication/folder-follower.js';
 import type { ConfirmedReads } from '../requests/reads.js';
 import { askLeader, type RequestHost } from '../requests/requests.js';
 import { Deadline } from '../runtime.js';
-import type { Upgrade } from '../upgrade/upgrade.js';
+import type { Upgrade } from '../../upgrade/upgrade.js';
 import { ClockWarnings, type ClockHost } from './clock-warnings.js';
 import type { ClusterPositions } from './cluster-positions.js';
 import type { Health } from './health.js';

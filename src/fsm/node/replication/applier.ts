@@ -4,7 +4,7 @@ import type { Entry, FsmSnapshot } from '../../types.js';
 import type { NodeState } from '../node-state.js';
 import { refused, REPLACE } from '../refusals.js';
 import type { Forwarder } from '../requests/forwarder.js';
-import type { Upgrade } from '../upgrade/upgrade.js';
+import type { Upgrade } from '../../upgrade/upgrade.js';
 import type { Appender } from './appender.js';
 import { readClusterSnapshot, takeClusterSnapshot, type SnapshotHost } from './cluster-snapshot.js';
 import type { Compaction } from './compaction.js';

@@ -13,7 +13,7 @@ import { leaderHistory, type ExchangeHost } from '../history/history-exchange.js
 import type { NodeState } from '../node-state.js';
 import { refused } from '../refusals.js';
 import { sleep } from '../runtime.js';
-import type { Upgrade } from '../upgrade/upgrade.js';
+import type { Upgrade } from '../../upgrade/upgrade.js';
 import { readClusterSnapshot, type FolderListing, type ListedHistory } from './cluster-snapshot.js';
 import type { HistoryEnd } from './messages.js';
 import type { Removal, ReplicatedState } from './replicated-state.js';

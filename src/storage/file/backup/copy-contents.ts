@@ -15,9 +15,9 @@ import { codecOf, schemaInNotes } from '../../../log/format/schema-notes.js';
 import type { RetentionRecorder } from '../../../log/retention/retention-record.js';
 import type { IndexableLog } from '../../../log/stored/indexed-log.js';
 import { skippedSnapshot, type Skipped } from '../../../log/history/skipped.js';
-import { isDamage, isNeededByNode } from '../node/node-snapshots.js';
+import { isDamage } from '../node/node-snapshots.js';
+import { isLogOfNode, isNeededByNode } from '../upgrade/old-node-logs.js';
 import type { BackupRecord } from './backup-record.js';
-import { isLogOfNode } from './later-releases.js';
 import type { SetReleases } from './set-releases.js';
 import { missingStateError, readIntactSnapshot, usableSnapshots } from './verify-contents.js';
 

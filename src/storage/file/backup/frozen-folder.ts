@@ -5,7 +5,7 @@ import { floorsIn, indexName, NODE_MARK, segmentsIn, SHUTDOWN_MARKER } from '../
 import { filePositionStore } from '../files/file-position-store.js';
 import { hasCode, type Disk, type DiskFile } from '../host/disk.js';
 import type { Host } from '../host/host.js';
-import { readVerdict } from '../node/agreement-file.js';
+import { readVerdict } from '../upgrade/agreement-file.js';
 import { readDeletions } from '../node/node-mark.js';
 import { logFilesOf } from '../recovery/log-reset.js';
 import { readShutdownMarker } from '../recovery/shutdown-marker.js';

@@ -33,13 +33,6 @@ export async function schemaToKeep(
   throw new MemoirError('OptionInvalid', message, { offset });
 }
 
-/** True if a node of memoir 0.13 or earlier has recorded the newest release. Its states need their own release. */
-export async function isLogOfNode(log: ReadableLog): Promise<boolean> {
-  const newest = await log.newestSchema?.();
-  const releases = newest && schemaInNotes(newest.notes).record?.history.releases;
-  return releases?.at(-1)?.number !== undefined;
-}
-
 /** The snapshots that record no release made after an offset. */
 export async function snapshotsUpTo(log: ReadableLog, offset: number, snapshots: readonly number[]): Promise<number[]> {
   const numberIn = ({ record }: StoreSchema): number => record?.history.releases.at(-1)?.number ?? 0;

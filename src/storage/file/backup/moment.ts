@@ -7,7 +7,8 @@ import { inFutureError } from '../../../log/position.js';
 import { incompleteRanges } from '../../../log/system-catalog/incomplete-ranges.js';
 import type { FrozenLog } from './copy-contents.js';
 import { earlierSnapshot } from './earlier-snapshot.js';
-import { hasLostValues, isLogOfNode, schemaToKeep, snapshotsUpTo } from './later-releases.js';
+import { isLogOfNode } from '../upgrade/old-node-logs.js';
+import { hasLostValues, schemaToKeep, snapshotsUpTo } from './later-releases.js';
 import { missingStateError, usableSnapshots } from './verify-contents.js';
 
 /** A log as it was at a past moment, without any later batches. */

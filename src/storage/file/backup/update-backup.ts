@@ -11,7 +11,7 @@ import { BACKUP_RECORD, isUnfinishedCopy, NEXT_BACKUP, snapshotName, UNFINISHED 
 import { listIfExists, type Disk } from '../host/disk.js';
 import { fencedDisk } from '../lock/fenced-disk.js';
 import { acquireWriterLock } from '../lock/writer-lock.js';
-import { readVerdict } from '../node/agreement-file.js';
+import { readVerdict } from '../upgrade/agreement-file.js';
 import { missingBatches, missingFiles } from './backup-manifest.js';
 import { completeBackup, readBackupRecord, writeBackupRecord } from './backup-record.js';
 import { checkSource, type FoundBackup } from './check-source.js';

@@ -5,7 +5,7 @@ import { NODE_MARK } from '../files/file-names.js';
 import { filePositionStore } from '../files/file-position-store.js';
 import { listIfExists } from '../host/disk.js';
 import { openFileLog } from '../open-file-log.js';
-import { agreementFile } from './agreement-file.js';
+import { agreementFile } from '../upgrade/agreement-file.js';
 import { erasureFiles } from './erasure-files.js';
 import { raiseMark } from './node-mark.js';
 import { readSnapshotRange } from './node-snapshots.js';

@@ -36,14 +36,6 @@ export function isDamage(error: unknown): error is MemoirError {
   return error instanceof MemoirError && error.code === 'Damaged';
 }
 
-/**
- * True for the newest snapshot of a node of memoir 0.13 or earlier, which a backup must not leave out: the activation
- * of a release has changed the state without a batch, so the log cannot replace that snapshot.
- */
-export async function isNeededByNode(offset: number, snapshots: readonly number[], isOfNode: () => Promise<boolean>) {
-  return offset === Math.max(...snapshots) && (await isOfNode());
-}
-
 /** Implements `NodeFolder.readSnapshot`. */
 export async function readSnapshotRange({ host, dir }: FileLogSettings, offset: number, at: number, length: number) {
   const file = await openIfExists(host.disk, `${dir}/${snapshotName(offset)}`);

@@ -7,7 +7,7 @@ import { missingBatches, missingFiles } from '../backup/backup-manifest.js';
 import { readCompletedBackup } from '../backup/backup-record.js';
 import { contentsId } from '../backup/contents-id.js';
 import { retryReading } from '../backup/retry-reading.js';
-import { readVerdict } from '../node/agreement-file.js';
+import { readVerdict } from '../upgrade/agreement-file.js';
 import { verifyIndexes, type IndexReport } from '../segment-indexes/verify-indexes.js';
 import { logFilesOf, type LogFiles } from '../recovery/log-reset.js';
 import { isReplacing } from '../recovery/replacement-files.js';

@@ -25,7 +25,7 @@ import {
   type StoredState,
 } from './stored-content.js';
 import { deleteStoredRows, StoredRows, type RowSource } from './stored-rows.js';
-import type { UnnamedStorage } from './unnamed-storage.js';
+import type { UnnamedStorage } from '../upgrade/unnamed-storage.js';
 import { heldLocks, LockHolder } from '../browser/web-locks.js';
 
 export interface StorageParts {

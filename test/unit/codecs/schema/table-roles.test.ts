@@ -6,7 +6,7 @@ import { createStore, effects, event, readSnapshot, table, undoStacks } from '..
 import { commandOn } from '../../../../src/entries/commands.js';
 import { replay } from '../../../../src/entries/replay.js';
 import { serve, sessionTables } from '../../../../src/entries/server.js';
-import { positionsTable } from '../../../../src/fsm/node/upgrade/old-positions.js';
+import { positionsTable } from '../../../../src/fsm/upgrade/old-positions.js';
 
 const Mail = t.strict({ to: t.string });
 const events = { Sent: event(Mail, { personal: [] }) };

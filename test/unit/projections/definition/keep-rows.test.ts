@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { count, groupBy, join, pipeline, topN, window } from '../../../../src/entries/folds.js';
 import { createStore, projection, table, valueProjection, type Projection } from '../../../../src/entries/index.js';
 import { versionEntry } from '../../../../src/log/system-catalog/projection-versions.js';
-import { deferBuilds } from '../../../../src/projections/building/deferred-builds.js';
+import { deferBuilds } from '../../../../src/projections/upgrade/deferred-builds.js';
 import { DependencyRecord } from '../../../../src/projections/building/dependency-record.js';
 import { projectionOf } from '../../../../src/projections/definition/projection.js';
 

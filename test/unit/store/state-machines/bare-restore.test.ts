@@ -7,7 +7,7 @@ import { decodeCommand, encodeCommand } from '../../../../src/fsm/command-encodi
 import { planMachine } from '../../../../src/fsm/plan-machine.js';
 import { ReplicatedFsm } from '../../../../src/fsm/replicated-fsm.js';
 import { appendInternal } from '../../../../src/store/node/append-internal.js';
-import { OldNodeWrites } from '../../../../src/store/node/old-node-writes.js';
+import { OldNodeWrites } from '../../../../src/store/upgrade/old-node-writes.js';
 import { errorOf, withCode } from '../../../support/assertions/thrown-errors.js';
 import {
   bytesOf,

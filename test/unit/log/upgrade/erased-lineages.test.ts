@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 
 import { lineageAfterCrash } from '../../../../src/log/lineage.js';
-import { ErasedLineages } from '../../../../src/log/system-catalog/erased-lineages.js';
+import { ErasedLineages } from '../../../../src/log/upgrade/erased-lineages.js';
 import { recoverySequences } from '../../../../src/log/system-catalog/recoveries.js';
 
 const FIRST = 'jobs.example';

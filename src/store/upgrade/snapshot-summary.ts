@@ -4,7 +4,7 @@ import { toMemoirError } from '../../codecs/bytes/value-error.js';
 import type { ByteCodec } from '../../codecs/schema/byte-codec.js';
 import { readSequences } from '../../log/format/batch-coder.js';
 import { readSnapshotHeader } from '../../log/format/snapshot-decoder.js';
-import { activeReleaseIn, type ActiveRelease } from '../../log/system-catalog/active-release.js';
+import { activeReleaseIn, type ActiveRelease } from '../../log/upgrade/active-release.js';
 
 export interface SnapshotSummary {
   readonly lineage: string;

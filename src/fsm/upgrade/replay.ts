@@ -10,7 +10,7 @@ import {
   TimeSlice,
   type ByteCodec,
   type LogEntry,
-} from '../../../core/facade.js';
+} from '../../core/facade.js';
 import {
   activeReleaseIn,
   deletedBeforeIn,
@@ -25,11 +25,11 @@ import {
   type InternalWrites,
   type Sequences,
   type NextHistory,
-} from '../../../store/facade.js';
-import type { Entry } from '../../types.js';
-import type { NodeState } from '../node-state.js';
-import type { NodeSettings } from '../node-settings.js';
-import { REPLACE } from '../refusals.js';
+} from '../../store/facade.js';
+import type { Entry } from '../types.js';
+import type { NodeState } from '../node/node-state.js';
+import type { NodeSettings } from '../node/node-settings.js';
+import { REPLACE } from '../node/refusals.js';
 import { openOldEntry, rejectedIn, type Activate, type OldEntry } from './old-entries.js';
 import { OldMachine, type RecordedRelease } from './old-machine.js';
 import { changedRows, listedIn } from './old-positions.js';

@@ -1,7 +1,7 @@
-import { entriesUnder, type BatchSequences, type SequenceEntry, type Sequences } from './sequences.js';
+// Up to memoir 0.13, the state of a cluster had its active release: a number, and a digest of each definition.
 
-/** A positive digest for each definition of a release, by names such as `table.tasks` and `command.add`. */
-export type Digests = Readonly<Record<string, number>>;
+import { digestSequences, digestsUnder, type Digests } from '../system-catalog/definitions.js';
+import { entriesUnder, type BatchSequences, type Sequences } from '../system-catalog/sequences.js';
 
 export interface ActiveRelease {
   /** 0 if no release has been activated. */
@@ -23,23 +23,10 @@ const CHECKSUM_PREFIX = 'memoir.setting.release-checksum.';
 /** The name of the digest that only a release with the option `record` has. */
 export const RECORD_DIGEST = 'option.record';
 
-/** The digest that marks a definition as removed, since a sequence cannot be deleted. */
-const REMOVED = 0;
-
 export function activeReleaseIn(sequences: Sequences): ActiveRelease {
   const number = sequences.get(NUMBER) ?? 0;
   const checksum = sequences.get(`${CHECKSUM_PREFIX}${number}`);
   return { number, since: sequences.get(SINCE) ?? 0, digests: digestsUnder(sequences, DIGEST_PREFIX), checksum };
-}
-
-export function digestsUnder(sequences: Sequences, prefix: string): Digests {
-  return Object.fromEntries(entriesUnder(sequences, prefix).filter(([, digest]) => digest !== REMOVED));
-}
-
-/** The sequences that replace the digests under a prefix. */
-export function digestSequences(prefix: string, before: Digests, after: Digests): SequenceEntry[] {
-  const names = Object.keys({ ...before, ...after }).sort();
-  return names.map((name) => [prefix + name, after[name] ?? REMOVED]);
 }
 
 /** True if the active release records its commands, or an earlier one did. */

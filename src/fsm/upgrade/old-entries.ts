@@ -2,8 +2,8 @@
 // (8, float64), the id of the proposal (8), and an encoded command or a control message as JSON. The commands of
 // `createFsm` have no envelope. See src/log/format/format.md.
 
-import type { Digests } from '../../../store/facade.js';
-import type { Entry } from '../../types.js';
+import type { Digests } from '../../store/facade.js';
+import type { Entry } from '../types.js';
 import type { PositionChanges } from './old-positions.js';
 
 const ENVELOPE = 3;

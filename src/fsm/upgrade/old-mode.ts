@@ -1,6 +1,6 @@
 // `createFsm` and `openNode` take the option `mode` only for entries from before rules version 3. Their stores lack it.
 
-import { MemoirError, show, type OutcomeRules } from '../core/facade.js';
+import { MemoirError, show, type OutcomeRules } from '../../core/facade.js';
 
 /** Checks the option `mode`, or returns its default. @throws `DefinitionInvalid` */
 export function modeOfOldEntries(given: unknown = 'development'): NonNullable<OutcomeRules['mode']> {

@@ -1,6 +1,6 @@
 // Which member may upgrade a cluster that has replicated commands. Its state becomes that of all members.
 
-import type { Member } from '../consensus.js';
+import type { Member } from '../node/consensus.js';
 
 /** The environment variable with which an operator ends an open dispute. It names the member whose state is kept. */
 export const CHOICE = 'MEMOIR_KEEP_STATE_OF';

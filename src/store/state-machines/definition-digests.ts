@@ -1,5 +1,5 @@
-// Up to memoir 0.13, the state of a cluster had its active release: a number, and a digest of each definition. The
-// digests are stored data, so the way they are computed must not change. See src/log/format/format.md.
+// A state machine records a digest of each definition in its log. The digests are stored data, so the way they are
+// computed must not change. See src/log/format/format.md.
 
 import type { IndexDefinition } from '../../codecs/definitions/index-definition.js';
 import type { Tables } from '../../codecs/definitions/table-types.js';
@@ -9,12 +9,12 @@ import { definitionDigest, digestOf } from '../../codecs/schema-history/digests.
 import { systemTable } from '../../codecs/schema/table-roles.js';
 import { shapeOf } from '../../codecs/shapes/shape-from-codec.js';
 import type { Codec } from '../../codecs/values/codec.js';
-import type { Digests } from '../../log/system-catalog/active-release.js';
+import type { Digests } from '../../log/system-catalog/definitions.js';
 import type { ProjectionSettings } from '../../projections/projections-feature.js';
 import type { EffectParts } from '../../changes/effects/effects-feature.js';
 import type { EventParts } from '../../commands/events/events-feature.js';
 import type { ReferenceSettings } from '../../constraints/references/references-feature.js';
-import { RULES_DIGEST } from './recorded-rules.js';
+import { RULES_DIGEST } from '../upgrade/recorded-rules.js';
 
 /** What a release defines beside the options of its store. */
 export interface DigestedDefinitions {

@@ -9,9 +9,9 @@ import {
   type LogEntry,
   type LogPlan,
   type Tables,
-} from '../../../core/facade.js';
-import { CallRecorder } from '../../../commands/call-recorder.js';
-import type { EntryInfo } from '../../../commands/command-types.js';
+} from '../../core/facade.js';
+import { CallRecorder } from '../../commands/call-recorder.js';
+import type { EntryInfo } from '../../commands/command-types.js';
 import {
   createStore,
   appendInternal,
@@ -37,15 +37,15 @@ import {
   type PreviousOptions,
   type ReadableLog,
   type StoreOptions,
-} from '../../../store/facade.js';
-import type { DecodedCommand } from '../../command-coder.js';
-import type { EntryApplier, NodeEntries } from '../../entry-applier.js';
-import { idOf, optionsOf, sortedMeta } from '../../entry-batch.js';
-import type { AnyFsmOptions } from '../../fsm-options.js';
-import { planMachine } from '../../plan-machine.js';
-import { ReplicatedFsm } from '../../replicated-fsm.js';
-import type { Answer, Entry } from '../../types.js';
-import type { NodeSettings } from '../node-settings.js';
+} from '../../store/facade.js';
+import type { DecodedCommand } from '../command-coder.js';
+import type { EntryApplier, NodeEntries } from '../entry-applier.js';
+import { idOf, optionsOf, sortedMeta } from '../entry-batch.js';
+import type { AnyFsmOptions } from '../fsm-options.js';
+import { planMachine } from '../plan-machine.js';
+import { ReplicatedFsm } from '../replicated-fsm.js';
+import type { Answer, Entry } from '../types.js';
+import type { NodeSettings } from '../node/node-settings.js';
 import { environmentVariable } from './first-leader.js';
 import { listedIn, positionsTable } from './old-positions.js';
 

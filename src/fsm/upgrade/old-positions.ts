@@ -1,6 +1,6 @@
 // Up to memoir 0.13, the positions of a cluster's subscriptions were the rows of a table.
 
-import { table, type Table } from '../../../core/facade.js';
+import { table, type Table } from '../../core/facade.js';
 import {
   activeReleaseIn,
   adoptedOffset,
@@ -15,7 +15,7 @@ import {
   type Digests,
   type FullParts,
   type InternalWrites,
-} from '../../../store/facade.js';
+} from '../../store/facade.js';
 
 import * as t from 'io-ts';
 

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 
-import { commandOn } from '../../../src/entries/commands.js';
-import { createFsm } from '../../../src/entries/fsm.js';
-import { openReplica, projection, table } from '../../../src/entries/index.js';
-import { markCommand } from '../../../src/fsm/command-encoding.js';
-import { testCluster, v1 } from '../../support/state-machines/nodes.js';
+import { commandOn } from '../../../../src/entries/commands.js';
+import { createFsm } from '../../../../src/entries/fsm.js';
+import { openReplica, projection, table } from '../../../../src/entries/index.js';
+import { markCommand } from '../../../../src/fsm/command-encoding.js';
+import { testCluster, v1 } from '../../../support/state-machines/nodes.js';
 
 type Mode = 'development' | 'production' | undefined;
 

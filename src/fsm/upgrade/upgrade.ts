@@ -4,7 +4,7 @@
 // - That leader applies them, and its first claim names the hash of the resulting rows.
 // - Each other member then applies them, too. If it cannot, or gets other rows, it copies the leader's history.
 
-import { messageOf } from '../../../core/facade.js';
+import { messageOf } from '../../core/facade.js';
 import {
   asChunks,
   ByteReader,
@@ -14,13 +14,13 @@ import {
   hashOfState,
   summarizeSnapshot,
   type NextHistory,
-} from '../../../store/facade.js';
-import type { Entry, FsmSnapshot } from '../../types.js';
-import type { NodeState } from '../node-state.js';
-import { refused } from '../refusals.js';
-import { counted } from '../replication/cluster-snapshot.js';
-import { decodeMessage, encodeMessage, type Boundary } from '../replication/messages.js';
-import { textOfRecords, unownedRecord } from '../replication/position-records.js';
+} from '../../store/facade.js';
+import type { Entry, FsmSnapshot } from '../types.js';
+import type { NodeState } from '../node/node-state.js';
+import { refused } from '../node/refusals.js';
+import { counted } from '../node/replication/cluster-snapshot.js';
+import { decodeMessage, encodeMessage, type Boundary } from '../node/replication/messages.js';
+import { textOfRecords, unownedRecord } from '../node/replication/position-records.js';
 import {
   CHOICE,
   environmentVariable,

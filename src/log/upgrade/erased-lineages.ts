@@ -5,8 +5,8 @@
 import { binarySearch } from '../../platform/collections/binary-search.js';
 import { isSameLog } from '../lineage.js';
 import type { Position } from '../position.js';
-import { recoveredLineages, recoveryEnds } from './recoveries.js';
-import { entriesUnder, type Sequences } from './sequences.js';
+import { recoveryEnds } from '../system-catalog/recoveries.js';
+import { entriesUnder, type Sequences } from '../system-catalog/sequences.js';
 
 const PREFIX = 'memoir.setting.erased-lineage.';
 
@@ -60,9 +60,4 @@ export class ErasedLineages {
     const ends = this.#ends;
     return ends[binarySearch(0, ends.length, (i) => ends[i]!.offset >= offset)]?.lineage;
   }
-}
-
-/** A lineage, and all those that its state records as its predecessors. */
-export function historyOf(lineage: string, sequences: Sequences): readonly string[] {
-  return [lineage, ...recoveredLineages(sequences), ...erasedEnds(sequences).map((end) => end.lineage)];
 }

@@ -9,9 +9,16 @@ import { heldLocks } from '../browser/web-locks.js';
 import type { ConnectOptions } from '../client-types.js';
 import { idOfRow } from '../local/local-store.js';
 import { describe, describeRefused, idOfCommand } from '../queue/command-queue.js';
-import { keepRefusals, markAsDismissed } from './kept-refusals.js';
-import { inOrder, keyOf } from './shared-queue.js';
-import { databaseName, lockOfTab, NAMES, STATE, type StoredCommand, type StoredContent } from './stored-content.js';
+import { keepRefusals, markAsDismissed } from '../storage/kept-refusals.js';
+import { inOrder, keyOf } from '../storage/shared-queue.js';
+import {
+  databaseName,
+  lockOfTab,
+  NAMES,
+  STATE,
+  type StoredCommand,
+  type StoredContent,
+} from '../storage/stored-content.js';
 
 type Decide = ConnectOptions<never, never>['onUnassigned'];
 

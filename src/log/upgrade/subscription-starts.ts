@@ -1,4 +1,4 @@
-import type { SequenceEntry, Sequences } from './sequences.js';
+import type { SequenceEntry, Sequences } from '../system-catalog/sequences.js';
 
 const LISTED_PREFIX = 'memoir.setting.subscription-listed.';
 const ADOPTED_PREFIX = 'memoir.setting.subscription-adopted.';

@@ -3,8 +3,8 @@
 
 import { MemoirError, show } from '../../platform/errors.js';
 import type { OpenTransaction } from '../../txn/transaction.js';
-import { withScheduledNext } from './timer-meta.js';
-import type { Timer } from './timer-types.js';
+import { withScheduledNext } from '../timers/timer-meta.js';
+import type { Timer } from '../timers/timer-types.js';
 
 /** A requested time within this distance of the transaction's stands for "now", as `Date.now()` does. */
 const NOW_MS = 60_000;

@@ -2,9 +2,10 @@
 // release records only the version to which it has switched.
 
 import { CURRENT_RULES, type OutcomeRules } from '../../core/outcome-rules.js';
-import { activeReleaseIn, type Digests } from '../../log/system-catalog/active-release.js';
+import type { Digests } from '../../log/system-catalog/definitions.js';
 import { rulesVersionIn } from '../../log/system-catalog/rules.js';
 import type { Sequences } from '../../log/system-catalog/sequences.js';
+import { activeReleaseIn } from '../../log/upgrade/active-release.js';
 
 /** The options with which memoir 0.12 or earlier applied a machine's entries. No entry records them. */
 export interface PreviousOptions {

@@ -1,14 +1,14 @@
 // With `rebuild: 'online'`, memoir 0.13 marked projections as stale when it activated a release, and built them later.
 // Replaying its entries must set the same marks. See src/fsm/README.md#the-upgrade-from-013.
 
-import { obstaclesOf } from './obstacles.js';
+import { obstaclesOf } from '../building/obstacles.js';
 import { isCurrentIn, missedEntry, storedVersion } from '../../log/system-catalog/projection-versions.js';
 import type { Sequences } from '../../log/system-catalog/sequences.js';
 import type { MemoirError } from '../../platform/errors.js';
 import { errorWithHint } from '../../platform/hints.js';
 import type { ProjectionDefinition } from '../definition/projection.js';
-import { DependencyRecord, type DependencySources } from './dependency-record.js';
-import { readersToRebuild, withReaders } from './projection-versions.js';
+import { DependencyRecord, type DependencySources } from '../building/dependency-record.js';
+import { readersToRebuild, withReaders } from '../building/projection-versions.js';
 
 /**
  * Marks the projections that need a build from the log as stale, with the projections that read them, and returns them.
