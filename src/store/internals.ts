@@ -1,7 +1,8 @@
 // What the server, state machines and tools need of a store beyond its public methods.
 //
-// The keys come from `Symbol.for`, since a store and its caller can belong to two copies of memoir, also of different
-// releases. So a key keeps its name and its type, and a new need gets a new key.
+// The keys come from `Symbol.for`, since a store and its caller can belong to two copies of memoir. The store's copy
+// may be the newer one, so a key keeps its name and its type, and a new need gets a new key. An older store is not
+// supported.
 
 import type { Observable } from 'rxjs';
 
@@ -63,8 +64,8 @@ export interface PastReads {
   workAt<A>(point: number | Date | Position, work: PastWork<A>, options: PastWorkOptions): Steps<A>;
   /** By table: the offset before which its states are recomputed. */
   boundaries(): ReadonlyMap<string, number>;
-  /** What a read-only store hides, since its definitions are older than the log. Another copy's store may lack it. */
-  newerNames?(): readonly string[];
+  /** What a read-only store hides, since its definitions are older than the log. */
+  newerNames(): readonly string[];
   converter(signal?: Abort): BatchConverter;
   /** Reads a batch synchronously from memory or a folder, without copying it. @throws `OffsetCompacted` */
   batchAt(offset: number): AnyBatch;
@@ -75,12 +76,12 @@ export interface PastReads {
   isRemoval(table: string, change: { readonly kind: ChangeKind; readonly offset: number }): boolean;
   /** @throws (rejects) `ProjectionStale` if `history` would refuse these changes of a row, which a scan has found */
   checkHistory(table: string, range: OffsetRange, changes: readonly Omit<AnyRowChange, 'id'>[]): Promise<void>;
-  /** @throws `ProjectionStale` if the changes of a table may be wrong. Another copy's store may lack it. */
-  checkChanges?(table: string): void;
-  /** @throws `RebuildFailed` if the error is of a stale table whose build failed. Another copy's store may lack it. */
-  checkRebuild?(error: unknown): void;
-  /** The last position of each event stream, once no erasure is running. Another copy's store may lack it. */
-  streamHeads?(): Promise<ReadonlyMap<string, number>>;
+  /** @throws `ProjectionStale` if the changes of a table may be wrong. */
+  checkChanges(table: string): void;
+  /** @throws `RebuildFailed` if the error is of a stale table whose build failed. */
+  checkRebuild(error: unknown): void;
+  /** The last position of each event stream, once no erasure is running. */
+  streamHeads(): Promise<ReadonlyMap<string, number>>;
   timeline(query: (view: never) => unknown, options: TimelineOptions): Observable<TimelinePoint<unknown>>;
 }
 
@@ -165,16 +166,16 @@ export interface StoreSetup {
   readonly codec: string;
   /** See `ErasedLineages.has`. */
   readonly isInErasedLineage: (batch: Position) => boolean;
-  /** False if the store's data are only in memory. Another copy's store may lack it. */
-  readonly isStored?: boolean;
-  /** Resolves when a node has the lineage of its cluster. Another copy's store may lack it. */
-  readonly whenJoined?: () => Promise<void>;
-  /** Lets the store's erasures reach a mirror. Another copy's store may lack it. */
-  readonly addMirror?: (mirror: ErasableMirror) => void;
+  /** False if the store's data are only in memory. */
+  readonly isStored: boolean;
+  /** Resolves when a node has the lineage of its cluster. */
+  readonly whenJoined: () => Promise<void>;
+  /** Lets the store's erasures reach a mirror. */
+  readonly addMirror: (mirror: ErasableMirror) => void;
   /** Throws if a mirror needs the option `environment`, and the store lacks it. */
   readonly checkEnvironment: () => void;
-  /** Its projections, or with `storedDefinitions` those of the log's writer. Another copy's store may lack it. */
-  readonly projections?: () => readonly NotedProjection[];
+  /** Its projections, or with `storedDefinitions` those of the log's writer. */
+  readonly projections: () => readonly NotedProjection[];
   /** Undefined for a store without a schema history. */
   trace(kind: 'tables' | 'events', name: string, field?: string): NameTrace | undefined;
 }

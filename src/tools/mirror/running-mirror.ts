@@ -54,7 +54,7 @@ export class RunningMirror implements Mirror {
       error: () => void this.close(),
     });
     const { name, layout, expireEvents } = settings;
-    settings.addMirror?.({
+    settings.addMirror({
       name,
       keepsEvents: expireEvents || layout.events.size > 0 ? !expireEvents : undefined,
       isClosed: () => this.#closing !== undefined,

@@ -80,7 +80,7 @@ export function mirrorSettings(store: unknown, options: AnyOptions): MirrorSetti
   const layout = layoutOf(tables, events, prefix);
   const mark = `memoir_mirror_${digestOfText(name)}`;
   const database = databaseOf(options, timeoutMs);
-  const { whenErased, findFloor, environment, environmentMismatch, isStored = false, whenJoined, addMirror } = setup;
+  const { whenErased, findFloor, environment, environmentMismatch, isStored, whenJoined, addMirror } = setup;
   const trace: MirrorSettings['trace'] = (target, field) =>
     setup.trace(target.isEvent ? 'events' : 'tables', target.source, field);
   const versions = (): string => {

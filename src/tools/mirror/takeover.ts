@@ -29,7 +29,7 @@ export class Takeover {
   constructor(settings: MirrorSettings) {
     this.#settings = settings;
     this.#firstHead = settings.store.head;
-    void Promise.resolve(settings.whenJoined?.()).then(() => (this.#hasJoined = true));
+    void settings.whenJoined().then(() => (this.#hasJoined = true));
   }
 
   /** @throws `MirrorFailed` */

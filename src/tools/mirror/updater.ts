@@ -239,7 +239,7 @@ async function applyBatches(session: Session, settings: MirrorSettings, state: S
     for (const { table, before, after } of batch.changes) {
       const target = layout.tables.get(table);
       if (target === undefined) continue;
-      past?.checkChanges?.(table);
+      past?.checkChanges(table);
       const { deleted, inserted } = writes.get(target)!;
       const key = keyOf(target, before ?? after!);
       if (!inserted.delete(key)) deleted.push(key);

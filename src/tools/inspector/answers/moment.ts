@@ -12,7 +12,7 @@ import { batchLine } from './batches.js';
 export const schemaAnswer: Answer<'schema'> = async (inspected) => {
   const { source, title, canUndo, queries, sql } = inspected;
   const { tables } = source.stats();
-  const projections = internalsOf(source)[SETUP]?.().projections?.() ?? [];
+  const projections = internalsOf(source)[SETUP]?.().projections() ?? [];
   const described = Object.entries(tables).map(async ([name, { indexes }]) => {
     // A projection that is not built has to be folded, which takes no time for the first state.
     const offset = boundaryOf(source, name) === Infinity && source.retainedFrom === 1 ? 0 : source.head;
@@ -68,7 +68,7 @@ export const momentAnswer: Answer<'moment'> = async (inspected, parameters) => {
     schemaId: schemaId(inspected, tables),
     ...(offset >= source.retainedFrom && { batch: batchLine(await batchAt(source, offset)) }),
     sizes,
-    hidden: internalsOf(source)[PAST]?.().newerNames?.() ?? [],
+    hidden: internalsOf(source)[PAST]?.().newerNames() ?? [],
   };
 };
 

@@ -57,7 +57,7 @@ export const eventsAnswer: Answer<'events'> = async (inspected, parameters) => {
 };
 
 async function streamHeads(source: Source): Promise<ReadonlyMap<string, number>> {
-  const heads = await internalsOf(source)[PAST]?.().streamHeads?.();
+  const heads = await internalsOf(source)[PAST]?.().streamHeads();
   if (heads === undefined) throw new RequestProblem(400, 'to show streams, pass the store itself, not a wrapper');
   return heads;
 }

@@ -6,7 +6,7 @@ import { batchesFrom, boundariesOf, boundaryOf, type AnyBatch, type Source } fro
 export class TableChanges {
   readonly #source: Source;
   readonly #table: string;
-  readonly #converter: ReturnType<NonNullable<PastReads['converter']>> | undefined;
+  readonly #converter: ReturnType<PastReads['converter']> | undefined;
 
   constructor(source: Source, table: string) {
     this.#source = source;

@@ -83,7 +83,7 @@ export class ChangeWriter implements BatchWriter {
   beginGroup(present: View<Tables>, meter: RunMeter): void {
     this.#past.judgeBy(present, meter);
     const past = internalsOf(this.#parts.store)[PAST]?.();
-    for (const table of this.#selected.names) past?.checkChanges?.(table);
+    for (const table of this.#selected.names) past?.checkChanges(table);
   }
 
   endGroup(last: number): void {

@@ -27,7 +27,7 @@ export function* scanBatches(
 ): Steps<void> {
   const { reader, scheduler } = parts;
   const past = internalsOf(parts.store)[PAST]?.();
-  for (const table of tables) past?.checkChanges?.(table);
+  for (const table of tables) past?.checkChanges(table);
   using recorded = new BatchReader(parts, request);
   using charge = request.charge();
   using converter = reader.states.recomputedPast?.converter(request.signal);

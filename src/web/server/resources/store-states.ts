@@ -63,8 +63,7 @@ export class StoreStates implements Maintainer {
   get outcomes(): RememberedOutcomes {
     const outcomes = internalsOf(this.#host.log)[REMEMBERED_OUTCOMES]?.();
     if (outcomes !== undefined) return outcomes;
-    const message =
-      'the store comes from an older copy of memoir, so this server cannot run its commands: use one copy';
+    const message = 'commands need a store of the entry `memoir`, not one of `memoir/core`';
     throw new MemoirError('DefinitionInvalid', message, { path: 'commands' });
   }
 

@@ -78,7 +78,7 @@ export class Hub implements FeedListener {
     const problem = problemOf(error);
     if (problem.status === 500) this.#parts.onError(error);
     try {
-      internalsOf(this.#parts.store)[PAST]?.().checkRebuild?.(error);
+      internalsOf(this.#parts.store)[PAST]?.().checkRebuild(error);
     } catch {
       return { ...problem, reason: 'RebuildFailed', detail: 'the query needs a projection whose build has failed' };
     }

@@ -1,5 +1,6 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 
+import { createStore as createCoreStore } from '../../../../src/entries/core.js';
 import { createStore } from '../../../../src/entries/index.js';
 import { serve } from '../../../../src/entries/server.js';
 import { platform } from '../../../../src/platform/platform.js';
@@ -47,6 +48,11 @@ describe('serve', () => {
   it('says that commands need the session tables', () => {
     const store = createStore({ tables: bankTables });
     expect(() => serve(store, { commands: bankCommands, authenticate })).toThrow('...sessionTables()');
+  });
+
+  it('says that commands need the full store', () => {
+    const store = createCoreStore({ tables: bankTables }) as never;
+    expect(() => serve(store, { commands: {}, authenticate })).toThrow('not one of `memoir/core`');
   });
 
   it('finds routes under its prefix, and names the allowed methods', async () => {
