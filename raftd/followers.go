@@ -8,9 +8,7 @@ package main
 //
 // Safety: the request names the last entry that the follower has accepted in this term, and commits nothing beyond it.
 // Its commit index comes from a committed entry of this same term. By Raft's Log Matching Property, all entries of this
-// leader up to there are committed, even if it has lost its leadership since. Only a restore discards entries
-// within a term, so a follower that has not reached the snapshot is not notified. A lower commit index is always
-// safe.
+// leader up to there are committed, even if it has lost its leadership since. A lower commit index is always safe.
 
 import (
 	"errors"
@@ -31,7 +29,6 @@ const (
 // followers tracks what the followers of this node have accepted, and tells them of commits.
 type followers struct {
 	transport               raft.Transport
-	storage                 *storage
 	mutex                   sync.Mutex
 	byID                    map[raft.ServerID]*follower
 	commitIndex, commitTerm uint64
@@ -63,8 +60,8 @@ func (fs *followers) remainingHold(f *follower) time.Duration {
 	return max(0, fs.hold-time.Since(f.toldAt))
 }
 
-func newFollowers(transport raft.Transport, s *storage) *followers {
-	return &followers{transport: transport, storage: s, byID: map[raft.ServerID]*follower{}, hold: holdFor}
+func newFollowers(transport raft.Transport) *followers {
+	return &followers{transport: transport, byID: map[raft.ServerID]*follower{}, hold: holdFor}
 }
 
 // get needs the mutex.
@@ -145,9 +142,6 @@ func (fs *followers) onCommitted(entry *raft.Log) {
 func (fs *followers) notify(id raft.ServerID, f *follower) {
 	index := min(fs.commitIndex, f.position.PrevLogEntry)
 	if f.isNotifying || f.position.Term != fs.commitTerm || index <= f.position.LeaderCommitIndex {
-		return
-	}
-	if snapshot := fs.storage.trimmedFor.Load(); snapshot != nil && index < snapshot.Index {
 		return
 	}
 	if wait := fs.remainingHold(f); wait > 0 {

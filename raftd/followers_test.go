@@ -52,7 +52,7 @@ func TestHoldsCommitsBackOnlyFromFollowersThatDoNotWait(t *testing.T) {
 func TestAHoldEndsByItself(t *testing.T) {
 	t.Parallel()
 	follower := make(chan uint64, 10)
-	fs := newFollowers(commitRecorder{told: follower}, &storage{})
+	fs := newFollowers(commitRecorder{told: follower})
 	accepted := request(10, 2, 10, 2, 2, 2)
 	accepted.Term, fs.hold = 2, time.Second
 	fs.onAccepted("b", "b:1", accepted)
@@ -67,7 +67,7 @@ func TestAHoldEndsByItself(t *testing.T) {
 }
 
 func TestHoldsNothingBackJustAfterAResponse(t *testing.T) {
-	fs := newFollowers(nil, nil)
+	fs := newFollowers(nil)
 	fs.hold = time.Hour
 	fs.commitFor("b", 1)
 	held := fs.commitFor("b", 2)

@@ -181,7 +181,7 @@ func (p *process) ask(kind byte, parts ...[]byte) ([]byte, error) {
 	return p.link.ask(time.After(testTimeout), kind, parts...)
 }
 
-func (p *process) status() (status struct{ Term, FirstIndex, LastIndex, CommitIndex uint64 }) {
+func (p *process) status() (status struct{ Term, FirstIndex, LastIndex, CommitIndex, SnapshotIndex uint64 }) {
 	check(json.Unmarshal(must(p.ask(kindStatus)), &status))
 	return status
 }

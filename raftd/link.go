@@ -30,7 +30,6 @@ const (
 	kindBarrier        = 18
 	kindStatus         = 19
 	kindCompact        = 20
-	kindReplace        = 21
 	kindTransfer       = 22
 	kindProposeInOrder = 29
 	// From Node to raftd, which passes them to the leader.

@@ -128,10 +128,9 @@ func (m *machine) nextChunk() ([]byte, error) {
 
 // snapshot reads the bytes that Node holds under a handle.
 type snapshot struct {
-	link     *link
-	handle   []byte
-	rest     []byte
-	hasEnded bool
+	link   *link
+	handle []byte
+	rest   []byte
 }
 
 func (s *snapshot) Read(into []byte) (n int, err error) {
@@ -140,7 +139,6 @@ func (s *snapshot) Read(into []byte) (n int, err error) {
 			return 0, err
 		}
 		if len(s.rest) == 0 {
-			s.hasEnded = true
 			return 0, io.EOF
 		}
 	}

@@ -16,7 +16,6 @@ import (
 // committedBarrier is a barrier that this node has committed as the leader.
 type committedBarrier struct {
 	term, index uint64
-	restores    uint64 // of the machine, before the barrier
 }
 
 // readBarrier returns when Node has applied all entries that any leader had committed before the call.
@@ -32,9 +31,7 @@ func (n *node) readBarrier() error {
 
 // readsAfter does the work of readBarrier without a write. It returns false in any doubt.
 func (n *node) readsAfter(barrier committedBarrier) bool {
-	isValid := func() bool {
-		return n.raft.CurrentTerm() == barrier.term && n.machine.restores.Load() == barrier.restores
-	}
+	isValid := func() bool { return n.raft.CurrentTerm() == barrier.term }
 	// A heartbeat can cancel the candidacy of a successor (timeoutNow and appendEntries in raft.go).
 	if !isValid() || n.handovers.Load() > 0 {
 		return false
@@ -51,7 +48,7 @@ func (n *node) readsAfter(barrier committedBarrier) bool {
 
 // barrier commits an empty entry, which takes a majority in this term, and waits until all before it are applied.
 func (n *node) barrier() error {
-	term, restores := n.raft.CurrentTerm(), n.machine.restores.Load()
+	term := n.raft.CurrentTerm()
 	future := n.raft.Barrier(0)
 	if err := future.Error(); err != nil {
 		return classify(err)
@@ -60,7 +57,7 @@ func (n *node) barrier() error {
 	n.queued.raise(index) // Raft passes no barrier to the state machine (runFSM in fsm.go)
 	n.machine.backlog.flush()
 	// If the term has changed meanwhile, this record is never valid.
-	n.lastBarrier.Store(&committedBarrier{term, index, restores})
+	n.lastBarrier.Store(&committedBarrier{term, index})
 	return nil
 }
 

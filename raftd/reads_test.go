@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-func TestReadsWriteOneBarrierInEachTermAndAfterARestore(t *testing.T) {
+func TestReadsWriteOneBarrierInEachTerm(t *testing.T) {
 	t.Parallel()
 	nodes := startCluster(t)
 	expectWrites := func(p *process, want uint64) {
@@ -25,8 +25,6 @@ func TestReadsWriteOneBarrierInEachTermAndAfterARestore(t *testing.T) {
 	}
 	a := nodes[0]
 	expectWrites(a, 0)
-	must(a.ask(kindReplace, long(1), long(100), long(0)))
-	expectWrites(a, 1)
 	must(a.ask(kindTransferTo, []byte(`{"id":"b"}`)))
 	expectWrites(nodes[1], 1)
 	must(nodes[1].ask(kindTransferTo, []byte(`{"id":"a"}`)))

@@ -76,9 +76,6 @@ func (s *server) execute(f frame) ([]byte, error) {
 		return nil, n.readBarrier()
 	case kindCompact:
 		return nil, n.compact(binary.BigEndian.Uint64(f.data))
-	case kindReplace:
-		index, size := binary.BigEndian.Uint64(f.data[8:]), binary.BigEndian.Uint64(f.data[16:])
-		return nil, n.replaceState(&snapshot{link: s.link, handle: f.data[:8]}, index, int64(size))
 	case kindRemove:
 		return nil, n.askToRemove(f.data)
 	default:

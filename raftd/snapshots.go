@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"strings"
 	"time"
 
@@ -65,7 +64,7 @@ func (n *node) takeSnapshot() error {
 }
 
 // whenStable repeats an action that Raft refuses while the members or the leader change. Raft identifies a membership
-// change only by an error message (takeSnapshot in snapshot.go, restoreUserSnapshot in raft.go).
+// change only by an error message (takeSnapshot in snapshot.go).
 func (n *node) whenStable(action func() error) error {
 	for deadline := time.Now().Add(n.options.request()); ; time.Sleep(n.options.election() / 10) {
 		err := action()
@@ -89,34 +88,4 @@ func (n *node) compact(upTo uint64) error {
 		return fail(refused, "entry %d has not been applied on this node", upTo)
 	}
 	return n.storage.deleteUpTo(upTo)
-}
-
-// replaceState makes all members restore a snapshot. Raft gives it an index above its log and above the given one, and
-// leaves a gap in the log there, so that followers need the snapshot (restoreUserSnapshot in raft.go).
-//
-// Restore in api.go installs the snapshot, and then appends an empty entry. Both steps can fail with the same errors,
-// such as ErrNotLeader. So the source decides: Raft has installed nothing unless it has read that to its end.
-func (n *node) replaceState(source *snapshot, index uint64, size int64) error {
-	term := n.raft.CurrentTerm()
-	n.snapshotting.Lock()
-	defer n.snapshotting.Unlock()
-	if err := n.barrier(); err != nil {
-		return failure{refused, err}
-	}
-	meta := &raft.SnapshotMeta{Version: raft.SnapshotVersionMax, Index: index, Size: size}
-	err := n.whenStable(func() error {
-		// An erasure must not discard what another leader has committed while this call waited.
-		if n.raft.CurrentTerm() != term {
-			return errors.New("the leader has changed")
-		}
-		err := n.raft.Restore(meta, source, 0)
-		if err != nil && source.hasEnded {
-			return failure{unknown, err} // whenStable does not repeat this
-		}
-		return err
-	})
-	if err != nil && !source.hasEnded {
-		return failure{refused, err}
-	}
-	return err
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"path/filepath"
 	"testing"
 	"time"
@@ -38,43 +37,24 @@ func TestSpacesSnapshotsByTheSizeOfTheLastOne(t *testing.T) {
 	}
 }
 
-func isRefusal(err error) bool {
-	known, _ := errors.AsType[failure](err)
-	return known.code == refused
-}
-
-func TestDoesNotRefuseARestoreThatAHandoverFollows(t *testing.T) {
-	t.Parallel()
-	nodes := startCluster(t)
-	a := nodes[0]
-	a.mutex.Lock() // Raft waits for the snapshot's bytes
-	a.offered = "backup"
+func TestAPendingSnapshotDoesNotReplaceTheLeadersNewerOne(t *testing.T) {
+	s := startFollower(t)
+	s.append(2, request(1, 1, 2, 2))
+	s.expect(&s.state, "2")
+	s.mutex.Lock() // Node does not answer the request for its snapshot
 	outcome := make(chan error)
 	go func() {
-		_, err := a.ask(kindReplace, long(1), long(100), long(uint64(len("backup"))))
+		_, err := s.ask(kindCompact, long(2))
 		outcome <- err
 	}()
-	until(t, "Raft stores the snapshot", func() bool {
-		return len(must(filepath.Glob(filepath.Join(a.node.storage.snapshotsDir, "*.tmp")))) > 0
+	until(t, "Raft begins to store the snapshot", func() bool {
+		return len(must(filepath.Glob(filepath.Join(s.options.Dir, "snapshots", "*.tmp")))) > 0
 	})
-	a.node.raft.LeadershipTransfer() // is queued before the entry that follows the snapshot
-	a.mutex.Unlock()
-	if err := <-outcome; isRefusal(err) {
-		t.Errorf("got the refusal %v", err)
+	s.install(2, 10, "newer")
+	s.mutex.Unlock()
+	check(<-outcome)
+	s.expect(&s.state, "newer")
+	if index := s.status().SnapshotIndex; index != 10 {
+		t.Errorf("Raft takes the snapshot at %d for its newest", index)
 	}
-	for _, p := range nodes {
-		p.expect(&p.state, "backup")
-	}
-}
-
-func TestRefusesARestoreWhoseSnapshotCannotBeRead(t *testing.T) {
-	t.Parallel()
-	p := startLeader(t, optionsOf(t, 20))
-	must(p.ask(kindPropose, []byte("kept")))
-	p.refusesSnapshots.Store(true)
-	if _, err := p.ask(kindReplace, long(1), long(100), long(1)); !isRefusal(err) {
-		t.Errorf("got %v", err)
-	}
-	must(p.ask(kindPropose, []byte("!")))
-	p.expect(&p.state, "kept!")
 }

@@ -37,7 +37,7 @@ func newTransport(w *network, s *storage) *transport {
 	t.NetworkTransport = raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream: w, Logger: raftLogger{w.logger}, MaxPool: poolSize, MaxRPCsInFlight: 1,
 	})
-	t.followers = newFollowers(t.memberTransport, s)
+	t.followers = newFollowers(t.memberTransport)
 	s.beforeStore = t.sendEarly
 	go t.receive()
 	return t

@@ -52,7 +52,11 @@ func TestRedialsWithoutBackoffUntilTheFollowerIsRemoved(t *testing.T) {
 func TestRepeatsASnapshotOnlyWhenTheFollowerIsBack(t *testing.T) {
 	var snapshots, failures atomic.Int32
 	var failuresAtSecond atomic.Int32
+	var isCompacted atomic.Bool
 	lagging := newFakePeer(func(command any) error {
+		if _, ok := command.(*raft.AppendEntriesRequest); ok && !isCompacted.Load() {
+			return io.EOF
+		}
 		if _, ok := command.(*raft.InstallSnapshotRequest); ok && snapshots.Add(1) == 2 {
 			failuresAtSecond.Store(failures.Load())
 		}
@@ -62,7 +66,8 @@ func TestRepeatsASnapshotOnlyWhenTheFollowerIsBack(t *testing.T) {
 		return nil
 	})
 	p := startLeader(t, optionsOf(t, 1000, newFakePeer(acceptAll), lagging))
-	must(p.ask(kindReplace, long(1), long(100), long(0)))
+	must(p.ask(kindCompact, must(p.ask(kindPropose, []byte("missed")))))
+	isCompacted.Store(true)
 	until(t, "it sends the snapshot again", func() bool { return failuresAtSecond.Load() > 0 })
 	if failuresAtSecond.Load() < 10 {
 		t.Error("Raft has seen a second failure, so its backoff grows")
@@ -112,7 +117,7 @@ func TestNotifiesOnlyOfCommitsInTheSameTermThatTheFollowerHas(t *testing.T) {
 		notified.CompareAndSwap(nil, command.(*raft.AppendEntriesRequest))
 		return nil
 	})
-	fs := newFollowers(newFakePeer(acceptAll), &storage{})
+	fs := newFollowers(newFakePeer(acceptAll))
 	accepted := request(10, 1, 10, 2, 2)
 	accepted.Term = 2
 	fs.onAccepted("b", raft.ServerAddress(follower.address), accepted)
@@ -122,18 +127,6 @@ func TestNotifiesOnlyOfCommitsInTheSameTermThatTheFollowerHas(t *testing.T) {
 	want := &raft.AppendEntriesRequest{Term: 2, PrevLogEntry: 12, PrevLogTerm: 2, LeaderCommitIndex: 12}
 	if got := notified.Load(); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
-	}
-}
-
-func TestNotifiesOfNoEntryBeforeARestore(t *testing.T) {
-	fs := newFollowers(newFakePeer(acceptAll), &storage{})
-	fs.storage.trimmedFor.Store(snapshotAt10)
-	fs.onCommitted(&raft.Log{Index: 12, Term: 3})
-	discarded := request(8, 3, 8, 3)
-	discarded.Term = 3
-	fs.onAccepted("b", raft.ServerAddress(newFakePeer(acceptAll).address), discarded)
-	if sent := fs.byID["b"].position.LeaderCommitIndex; sent != 8 {
-		t.Errorf("the follower was told to apply entry %d", sent)
 	}
 }
 
@@ -151,7 +144,7 @@ func TestAsksForAVoteAlthoughThePooledConnectionIsClosed(t *testing.T) {
 }
 
 func TestChoosesASuccessorThatIsAliveAndUpToDate(t *testing.T) {
-	fs := newFollowers(nil, nil)
+	fs := newFollowers(nil)
 	voters := []member{{ID: "dead"}, {ID: "lagging"}, {ID: "ready"}}
 	fs.onAccepted("dead", "", request(10, 1, 10))
 	since := time.Now()

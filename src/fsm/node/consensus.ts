@@ -89,8 +89,6 @@ export interface Consensus {
    * @throws (rejects) an error with the `code` `LogRefused` if that entry has not been delivered yet
    */
   compact(upTo: number): Promise<void>;
-  /** The node does not call this: it restores a backup with ordinary entries. */
-  restore?(snapshot: Uint8Array, index: number): Promise<void>;
   /** The node calls this twice a second, for its status and for `onError`. It must not need a leader. */
   health?(): Promise<ConsensusHealth>;
   /** Stops the node. It stays a member. */

@@ -35,12 +35,6 @@ export class Bridge {
     if (this.#failure !== undefined) throw this.#failure.error;
   }
 
-  /** Lets raftd read the pieces under a handle, while `use` runs. */
-  async offering(pieces: Iterable<Uint8Array>, use: (handle: Uint8Array) => Promise<unknown>): Promise<void> {
-    const handle = this.#offer(pieces, () => undefined);
-    await use(long(handle)).finally(() => this.#release(handle));
-  }
-
   async #respond(kind: number, data: Buffer): Promise<Uint8Array | void> {
     const listener = this.#listener;
     switch (kind) {
@@ -85,14 +79,10 @@ export class Bridge {
   async #capture(): Promise<Uint8Array> {
     this.checkState();
     const snapshot = await this.#listener.snapshot();
-    const handle = this.#offer(snapshot.persist(), () => snapshot.release());
+    const handle = this.#nextHandle++;
+    this.#offers.set(handle, { chunks: chunksOf(snapshot.persist()), release: () => snapshot.release() });
     if (!this.link.isOpen) this.#release(handle);
     return long(handle);
-  }
-
-  #offer(source: Iterable<Uint8Array> | AsyncIterable<Uint8Array>, release: () => void): number {
-    this.#offers.set(this.#nextHandle, { chunks: chunksOf(source), release });
-    return this.#nextHandle++;
   }
 
   #release(handle: number): void {
@@ -104,7 +94,7 @@ export class Bridge {
 }
 
 /** Yields no empty chunk, because raftd would read it as the end of the data. */
-async function* chunksOf(source: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
+async function* chunksOf(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
   for await (const piece of source)
     for (let at = 0; at < piece.length; at += CHUNK_BYTES) yield piece.subarray(at, at + CHUNK_BYTES);
 }

@@ -16,7 +16,6 @@ export const Kind = {
   barrier: 18,
   status: 19,
   compact: 20,
-  replace: 21,
   transfer: 22,
   request: 23,
   remove: 24,

@@ -54,13 +54,6 @@ export interface RaftRemoveOptions {
 /** A running node of hashicorp/raft. */
 export interface RaftConsensus extends Consensus {
   /**
-   * Makes the listeners of all members `restore` a snapshot. Call it on the leader, and only with a listener of your
-   * own: a node restores a backup with `node.restore`.
-   * @param index later entries get higher indexes than this
-   * @throws (rejects) `LogRefused` if no member has installed the snapshot, or ever will
-   */
-  restore(snapshot: Uint8Array, index: number): Promise<void>;
-  /**
    * Removes a member, running or not. Works on any node.
    * @throws (rejects) `OptionInvalid` if there is no such member, or no reachable majority would remain;
    *   `LogRefused` without a leader

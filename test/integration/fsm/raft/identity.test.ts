@@ -27,11 +27,11 @@ async function clusterIdOf(nodes: readonly TestNode[]): Promise<string> {
 }
 
 describe('the id of a cluster', () => {
-  it('is shared by founders and later members, and outlasts a restore and a restart', async () => {
+  it('is shared by founders and later members, and outlasts a snapshot and a restart', async () => {
     const nodes = await raftNodes();
     const all = await nodes.three();
     const id = await clusterIdOf(all);
-    await all[0].raft.restore(Buffer.from('["backup"]'), 50);
+    await all[0].raft.compact(await propose(all[0], 'covered'));
     const joined = await nodes.start('d', { join: [nodes.addresses.b] });
     await untilVoters([joined], ['a', 'b', 'c', 'd']);
     expect(await clusterIdOf([...all, joined])).toBe(id);
@@ -45,7 +45,9 @@ describe('the id of a cluster', () => {
     const startOld = (id: Id) => nodes.start(id, { dir: join(nodes.folder, `old-${id}`), bootstrap: nodes.founders });
     const old = await Promise.all((['a', 'b', 'c'] as const).map(startOld));
     await untilVoters(old, ['a', 'b', 'c']);
-    await (await leaderOf(old)).raft.restore(Buffer.from('["old"]'), 100);
+    // Its log is the longer one, so only the id keeps it from replacing the new entries.
+    const oldLeader = await leaderOf(old);
+    await Promise.all(Array.from({ length: 100 }, () => propose(oldLeader, 'old')));
     const oldId = await clusterIdOf(old);
     await closeAll(old);
     const [kept, ...replaced] = await nodes.three();

@@ -4,7 +4,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { beforeAll, describe, expect, it, vi } from 'vitest';
 
-import { MemoirError } from '../../../../src/platform/errors.js';
 import { mutingProxy } from '../../../support/network/muting-proxy.js';
 import { root } from '../../../support/repository/repository.js';
 import {
@@ -222,78 +221,48 @@ describe('compact', () => {
   });
 });
 
-describe('restore', () => {
-  it('gives all members a large snapshot, and later entries a higher index', async () => {
+describe("the leader's snapshot", () => {
+  it('reaches a joining node, also if it is large', async () => {
     const nodes = await raftNodes();
-    const all = await nodes.three({ electionMs: 1000 });
-    await propose(all[0], 'old');
+    const first = await nodes.alone({ electionMs: 1000 });
     const large = 'x'.repeat(30_000_000);
-    const snapshot = Buffer.from(JSON.stringify([large]));
-    await expect(all[1].raft.restore(snapshot, 5000)).rejects.toMatchObject({ code: 'LogRefused' });
-    await all[0].raft.restore(snapshot, 5000);
-    expect(await propose(all[0], 'new')).toBeGreaterThan(5000);
-    const joined = await nodes.start('d', { join: [nodes.addresses.a] });
-    for (const { listener } of [...all, joined])
-      await until(() => expect(listener.texts.map((text) => text.length)).toEqual([large.length, 3]));
-    expect(joined.listener.applied).toEqual(['new']);
-  });
-
-  it('works on a new cluster, and lasts across a restart', async () => {
-    const nodes = await raftNodes();
-    const first = await nodes.alone();
-    await first.raft.restore(Buffer.from('["backup"]'), 70);
+    await first.raft.compact(await propose(first, large));
     await first.raft.close();
-    expect((await nodes.alone()).listener.texts).toEqual(['backup']);
-  });
-
-  it('that a crash interrupts halts its node, and leaves the others as they were', async () => {
-    const nodes = await raftNodes();
-    const [old, ...others] = await nodes.three();
-    await propose(old, 'kept');
-    const { pid } = await old.raft.status();
-    // Raft has stored the snapshot by then, and tells the followers only afterwards.
-    vi.spyOn(old.listener, 'restore').mockImplementation(() => {
-      process.kill(pid, 'SIGKILL');
-      return Promise.resolve();
-    });
-    await expect(old.raft.restore(Buffer.from('["backup"]'), 0)).rejects.toThrow(MemoirError);
-    await old.raft.close();
-    await propose(await leaderOf(others), 'later');
-
-    const log: string[] = [];
-    // It can end before it has reported its start.
-    await nodes.start(old.raft.id as Id, { onLog: (line) => log.push(line) }).catch(() => undefined);
-    await until(() => expect(log.join()).toContain('an interrupted restore'));
-    for (const { listener } of others) await until(() => expect(listener.texts).toEqual(['kept', 'later']));
-
-    nodes.wipe(old.raft.id as Id);
-    const { listener } = await nodes.start(old.raft.id as Id, { join: [nodes.addresses[others[0].raft.id as Id]] });
-    await until(() => expect(listener.texts).toEqual(['kept', 'later']));
-  });
-
-  it('is not refused once raftd has read the snapshot', async () => {
-    const node = await (await raftNodes()).alone();
-    const cause = new MemoirError('LogRefused', 'this node has halted');
-    vi.spyOn(node.listener, 'restore').mockRejectedValue(cause);
-    await expect(node.raft.restore(Buffer.from('[]'), 0)).rejects.toMatchObject({ code: 'OutcomeUnknown', cause });
+    const leader = await nodes.alone({ electionMs: 1000, join: [nodes.addresses.b] });
+    await propose(leader, 'new');
+    const { listener } = await nodes.start('b', { electionMs: 1000, join: [nodes.addresses.a] });
+    await until(() => expect(listener.texts.map((text) => text.length)).toEqual([large.length, 3]));
+    expect(listener.applied).toEqual(['new']);
   });
 
   it('that the listener rejects stops applying entries, leaves raftd up, and fails the next start', async () => {
     const nodes = await raftNodes();
+    const first = await nodes.alone();
+    await first.raft.compact(await propose(first, 'covered'));
+    await first.raft.close();
+    const leader = await nodes.alone({ join: [nodes.addresses.b] });
     const error = new Error('a later release');
-    const listener = new TextListener('a');
-    const restore = vi.spyOn(listener, 'restore').mockRejectedValue(error);
-    const node = await nodes.alone({}, listener);
-    await expect(node.raft.restore(Buffer.from('[]'), 0)).rejects.toBe(error);
-    await propose(node, 'later');
+    const listener = new TextListener('b');
+    const started = Promise.withResolvers<void>();
+    const restore = vi.spyOn(listener, 'restore').mockImplementation(async () => {
+      await started.promise;
+      throw error;
+    });
+    const options = { join: [nodes.addresses.a] };
+    const node = await nodes.start('b', options, listener);
+    started.resolve();
+    await untilVoters([leader, node], ['a', 'b']);
+    await until(() => leader.raft.transferLeadership('b'));
+    await until(() => propose(node, 'later'));
     await expect(node.raft.readBarrier()).rejects.toBe(error);
     await expect(node.raft.compact(0)).rejects.toThrow('a later release');
     expect(listener).toMatchObject({ failures: [error], applied: [] });
     await node.raft.close();
 
-    await expect(nodes.start('a', {}, listener)).rejects.toBe(error);
+    await expect(nodes.start('b', options, listener)).rejects.toBe(error);
     expect(restore).toHaveBeenCalledTimes(2);
-    expect((await nodes.alone()).listener.texts).toEqual(['later']);
+    const again = await nodes.start('b', options);
+    await until(() => expect(again.listener.texts).toEqual(['covered', 'later']));
   });
 });
 

@@ -9,6 +9,7 @@ import {
   TextListener,
   until,
   untilVoters,
+  type Id,
   type TestNode,
 } from '../../../support/state-machines/raft-nodes.js';
 
@@ -36,16 +37,29 @@ async function expectToFollow(node: TestNode, { raft }: TestNode): Promise<void>
 it.each(['apply', 'snapshot', 'restore'] as const)(
   'a node can vote, transfer leadership and query the leader while its %s callback is pending',
   async (method) => {
-    const [leader, busy, other] = await (await raftNodes()).three(options);
+    const nodes = await raftNodes();
+    const [leader, follower, other] = await nodes.three(options);
     const index = await propose(leader, 'first');
-    await until(() => expect(busy.listener.texts).toEqual(['first']));
-    const held = hold(busy.listener, method);
+    await until(() => expect(follower.listener.texts).toEqual(['first']));
+    const held = hold(follower.listener, method);
+    let busy = follower;
     const cause = {
       apply: () => propose(leader, 'held'),
       snapshot: () => busy.raft.compact(index),
-      restore: () => leader.raft.restore(Buffer.from('["backup"]'), 0),
+      restore: async () => {
+        const logged = leader.log.length;
+        await follower.raft.close();
+        // The leader keeps repeating the request that has failed first, so it needs a later entry to delete.
+        await propose(leader, 'missed');
+        await until(() => expect(leader.log.slice(logged).join()).toContain('cannot reach a follower'));
+        await propose(leader, 'covered');
+        await leader.raft.compact(await propose(leader, 'covered too'));
+        busy = await nodes.start(follower.raft.id as Id, options, follower.listener);
+      },
     }[method]();
+    if (method === 'restore') await cause;
     await held.untilCalled();
+    const before = [...busy.listener.texts];
     // More groups than Raft itself queues for a state machine.
     for (let i = 0; i < 200; i++) await propose(leader, String(i));
     await expectToFollow(busy, leader);
@@ -55,7 +69,7 @@ it.each(['apply', 'snapshot', 'restore'] as const)(
     await busy.raft.transferLeadership();
     await expectToFollow(busy, other);
     await propose(other, 'last');
-    expect(busy.listener.texts).toEqual(['first']);
+    expect(busy.listener.texts).toEqual(before);
     held.resume();
     await cause;
     await until(() => expect(busy.listener.texts).toEqual(other.listener.texts));
@@ -77,20 +91,6 @@ it('a joining node follows each leader during its restore, and gets its vote aft
   held.resume();
   await untilVoters([joining], ['a', 'b', 'c', 'd']);
   expect(listener.texts).toEqual(['covered']);
-});
-
-it("a pending snapshot does not replace the leader's newer one", async () => {
-  const [leader, busy] = await (await raftNodes()).three(options);
-  const index = await propose(leader, 'first');
-  await until(() => expect(busy.listener.texts).toEqual(['first']));
-  const held = hold(busy.listener, 'snapshot');
-  const compacted = busy.raft.compact(index);
-  await held.untilCalled();
-  await leader.raft.restore(Buffer.from('["backup"]'), 100);
-  await until(async () => expect((await busy.raft.status()).snapshotIndex).toBeGreaterThan(100));
-  held.resume();
-  await compacted;
-  expect((await busy.raft.status()).snapshotIndex).toBeGreaterThan(100);
 });
 
 it('a leader closes while a call is pending', async () => {
