@@ -12,8 +12,10 @@ export function toLogFailure(error: unknown): MemoirError {
 export function commitError(batch: AnyBatch, failure: MemoirError): MemoirError {
   const { id, offset } = batch;
   const fields = { offset, cause: failure, ...(id !== undefined && { id }) };
-  if (failure.code === 'LogRefused')
-    return new MemoirError('LogRefused', `the log rejected the batch: ${failure.message}`, fields);
+  if (failure.code === 'LogRefused') {
+    const { isRetryable } = failure;
+    return new MemoirError('LogRefused', `the log rejected the batch: ${failure.message}`, { ...fields, isRetryable });
+  }
   const message =
     `the log may or may not have the batch: ${failure.message}. Repeat the transaction with its id; unless its ` +
     'log is shared, reopen the store first';

@@ -17,7 +17,7 @@ import type { Job } from './executor.js';
 import { mapObjects } from './result-filter.js';
 
 /** Copies the result of a job, or the data of its rejection, with null in place of each forbidden row. */
-export type WithholdRows = (data: unknown, job: Job, position: Position) => Steps<unknown>;
+export type WithholdRows = (data: unknown, job: Job, position: Position, isRejected: boolean) => Steps<unknown>;
 
 /** An object that has the primary key of a table. */
 interface Candidate {
@@ -35,7 +35,7 @@ interface Match extends Candidate {
 
 export function rowWithholder(parts: ServerParts, policy: Policy): WithholdRows {
   const forms = formsOf(policy.allTables);
-  return function* (data, job, position) {
+  return function* (data, job, position, isRejected) {
     const candidates = candidatesIn(data, job, forms, policy);
     if (candidates.length === 0) return data;
     const rights = new Rights(policy, job.call.user);
@@ -49,13 +49,13 @@ export function rowWithholder(parts: ServerParts, policy: Policy): WithholdRows 
     const after = yield* readState(parts, job, position.offset, read);
     // The history may be deleted, and the repetition of an outcome that has no offset gets a later position.
     if (before?.hasRun !== false || after?.hasRun !== true)
-      return withhold(data, detached(() => parts.store.read((view) => matchesIn(view, false))).flat());
+      return withhold(data, detached(() => parts.store.read((view) => matchesIn(view, false))).flat(), isRejected);
     const matches = before.matches.flatMap((earlier, i) => acrossCommand(earlier, after.matches[i]!, policy));
-    return withhold(data, matches);
+    return withhold(data, matches, isRejected);
   };
 }
 
-/** Leaves out the objects that the caller has sent: withholding one would reveal that a row has its values. */
+/** Leaves out the objects whose values the caller has sent: withholding one would reveal that a row has them. */
 function candidatesIn(data: unknown, job: Job, forms: readonly RowForm[], policy: Policy): readonly Candidate[] {
   const candidates: Candidate[] = [];
   const isHidden = (form: RowForm, field: string): boolean =>
@@ -71,7 +71,11 @@ function candidatesIn(data: unknown, job: Job, forms: readonly RowForm[], policy
     forms.flatMap((form) => sent.map((object) => ({ object, form }))),
     idOf,
   );
-  return candidates.filter((one) => !sentByKey.get(idOf(one))?.some(({ object }) => equalPlain(object, one.object)));
+  const isSent = ({ object, form }: Candidate): boolean =>
+    (sentByKey.get(idOf({ object, form })) ?? []).some((one) =>
+      [...form.fields].every((field) => object[field] === undefined || equalPlain(object[field], one.object[field])),
+    );
+  return candidates.filter((one) => !isSent(one));
 }
 
 function idOf({ object, form }: Pick<Candidate, 'object' | 'form'>): string {
@@ -141,7 +145,7 @@ function acrossCommand(before: readonly Match[], after: readonly Match[], policy
 }
 
 /** Withholds each object that has a value of a forbidden row, unless an allowed row under its key has that value. */
-function withhold(data: unknown, all: readonly Match[]): unknown {
+function withhold(data: unknown, all: readonly Match[], isRejected: boolean): unknown {
   if (all.every(({ isAllowed }) => isAllowed)) return data;
   const byObject = Map.groupBy(all, ({ object }) => object);
   const withinAllowedRows = new Set<Row>();
@@ -149,7 +153,8 @@ function withhold(data: unknown, all: readonly Match[]): unknown {
     const matches = withinAllowedRows.has(object) ? [] : (byObject.get(object) ?? []);
     const allowed = matches.filter(({ isAllowed }) => isAllowed).flatMap(equalFields);
     for (const inner of objectsIn(allowed.map((field) => object[field]))) withinAllowedRows.add(inner);
-    return matches.flatMap(shownFields).every((field) => allowed.includes(field)) ? object : null;
+    const shown = matches.flatMap((match) => shownFields(match, isRejected));
+    return shown.every((field) => allowed.includes(field)) ? object : null;
   });
 }
 
@@ -162,9 +167,12 @@ function equalFields({ object, form, row }: Match): readonly string[] {
  * A key alone shows nothing of a row, unless the table has no other fields. A single value counts only in a whole row,
  * since an object such as `{ id: 2, status: 'done' }` can match a row of an unrelated table by chance.
  */
-function shownFields(match: Match): readonly string[] {
+function shownFields(match: Match, isRejected: boolean): readonly string[] {
   const { primaryKey, fields } = match.form;
   if (fields.size === primaryKey.length && Object.keys(match.object).length === fields.size) return primaryKey;
-  const values = equalFields(match).filter((field) => !primaryKey.includes(field));
+  const isValue = (field: string): boolean => fields.has(field) && !primaryKey.includes(field);
+  // A rejected command may have changed the row, and no state has those values.
+  if (isRejected && match.isWhole && !match.isAllowed) return Object.keys(match.object).filter(isValue);
+  const values = equalFields(match).filter(isValue);
   return match.isWhole || values.length > 1 ? values : [];
 }

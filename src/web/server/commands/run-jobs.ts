@@ -114,9 +114,9 @@ function* outcomeOf(executed: Executed, job: Job, { withholdRows }: JobRunner): 
   const { filter } = job;
   let { value, refusal } = result;
   if (withholdRows !== undefined) {
-    if (refusal === undefined) value = yield* withholdRows(value, job, position);
+    if (refusal === undefined) value = yield* withholdRows(value, job, position, false);
     else if (refusal.data !== undefined)
-      refusal = { ...refusal, data: yield* withholdRows(refusal.data, job, position) };
+      refusal = { ...refusal, data: yield* withholdRows(refusal.data, job, position, true) };
   }
   const outcome: CommandOutcome =
     refusal === undefined

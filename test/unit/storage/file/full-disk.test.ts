@@ -13,6 +13,16 @@ const unfinished = async (disk: SimulatedDisk): Promise<readonly string[]> =>
   (await disk.list('log')).filter((name) => name.endsWith('.tmp'));
 
 describe('a full disk', () => {
+  it('fails a transaction for good, since the store must be opened again', async () => {
+    const disk = new SimulatedDisk();
+    const store = await openStore({ tables, log: new SimulatedHost().plan(disk, { segmentBytes: 1 }), onError() {} });
+    const put = (id: string) => store.transact((tx) => tx.notes.put({ id, text: '' }));
+    await put('a');
+    disk.faults = (_, name, path) => (name === 'write' && /2\.avro\..*tmp$/.test(path) ? 'ENOSPC' : undefined);
+    await expect(put('b')).rejects.toMatchObject({ code: 'LogRefused', isRetryable: false });
+    await store.close();
+  });
+
   it.each(['write', 'sync', 'rename'])(
     'during a snapshot (%s) leaves no partial file, and does not stop transactions',
     async (call) => {

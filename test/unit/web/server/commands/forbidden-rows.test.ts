@@ -89,6 +89,10 @@ const bodies: Record<string, Body> = {
   remove: (tx) => remove(tx, 'diary'),
   reuse: (tx) => void tx.docs.insert({ ...own, id: 'diary' }),
   share: (tx) => (tx.shares.insert({ doc: 'diary', user: 'ada' }), diary),
+  overwrite(tx) {
+    const values = { owner: 'eve', text: 'changed', reports: 9 };
+    throw new Rejection('Taken', 'taken', { docs: [tx.docs.update('diary', values), tx.docs.update('own', values)] });
+  },
   reject(tx) {
     throw new Rejection('Taken', 'taken', { docs: [tx.docs.update('diary', { owner: 'ada' }), own] });
   },
@@ -157,6 +161,11 @@ describe.each(Object.entries(deployments))('a served command on %s', (title, sta
     for (const _ of [1, 2]) expect(await send('reject')).toMatchObject({ code: 'Taken', data: { docs: [null, own] } });
   });
 
+  it('withholds a row whose values a rejected command has all changed', async () => {
+    const { send } = await start();
+    expect((await send('overwrite')).data.docs).toMatchObject([null, { id: 'own', text: 'changed' }]);
+  });
+
   it('does not repeat a deleted row, even if the caller has reused its key', async () => {
     const { send } = await start();
     for (const between of ['edit', 'reuse']) {
@@ -201,11 +210,13 @@ it('keeps no history after the answer', async () => {
 });
 
 it('sends an object that the caller has sent, even if it equals a forbidden row', async () => {
-  const echo = commandOn(tables)(z.array(Doc), (tx, [doc]) => [doc, tx.docs.get('diary')], { allow: true });
+  const echo = commandOn(tables)(z.array(Doc), (tx, [doc]) => [{ ...doc, ok: true }, tx.docs.get('diary')], {
+    allow: true,
+  });
   const { post } = await seeded(createStore(definitions), { commands: { ...commands, echo } });
   const send = async (doc: typeof diary) => (await post({ id: doc.text, name: 'echo', input: [doc] })).body.value;
-  expect(await send(diary)).toEqual([diary, diary]);
-  expect(await send({ ...diary, text: 'a guess' })).toEqual([{ ...diary, text: 'a guess' }, null]);
+  expect(await send(diary)).toEqual([{ ...diary, ok: true }, diary]);
+  expect(await send({ ...diary, text: 'a guess' })).toEqual([{ ...diary, text: 'a guess', ok: true }, null]);
 });
 
 it('withholds a row that has only one value beside its key and its hidden fields', async () => {
