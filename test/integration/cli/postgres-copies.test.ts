@@ -145,7 +145,7 @@ it.each(['compacted', 'only a snapshot'])('moves a log that is %s', async (name)
     for (const file of readdirSync(dir).filter((one) => /^(log|index)-0+[123]\b/.test(one))) rmSync(join(dir, file));
   } else {
     dir = newDir();
-    await (await openStore({ tables, events, log: fileLog({ dir }), snapshot })).close();
+    await (await openStore({ tables, events, log: fileLog({ dir }), snapshot, drop: ['deliveries:mails'] })).close();
   }
   const back = newDir();
   await copy(dir, databaseUrl, name);
