@@ -4,7 +4,16 @@
 // what its writes do to projections, and neither a state machine nor the leader of a cluster has the access rules. So
 // the stored outcome has the rows, and each repetition is judged by the same two states.
 
-import { COMMAND_IDS, detached, equalPlain, getOwn, MemoirError, OUTCOMES, settled } from '../../../core/facade.js';
+import {
+  COMMAND_IDS,
+  detached,
+  equalPlain,
+  getOwn,
+  MemoirError,
+  OUTCOMES,
+  settled,
+  show,
+} from '../../../core/facade.js';
 import type { Position, Steps, Tables, View } from '../../../core/facade.js';
 import type { Call } from '../../../commands/run-once.js';
 import { Run } from '../../../query/facade.js';
@@ -79,7 +88,7 @@ function candidatesIn(data: unknown, job: Job, forms: readonly RowForm[], policy
 }
 
 function idOf({ object, form }: Pick<Candidate, 'object' | 'form'>): string {
-  return `${form.table} ${String(keyOfObject(object, form))}`;
+  return `${form.table} ${show(keyOfObject(object, form))}`;
 }
 
 function objectsIn(data: unknown): readonly Row[] {

@@ -226,6 +226,12 @@ it('withholds a row that has only one value beside its key and its hidden fields
   expect((await send('withholds a row that was read')).value).toBeNull();
 });
 
+it('answers if the input has an object that cannot be converted to a string in place of a key', async () => {
+  const read = commandOn(tables)(z.unknown(), (tx) => tx.docs.get('own'), { allow: true });
+  const { post } = await seeded(createStore(definitions), { commands: { ...commands, read } });
+  expect((await post({ id: 'a', name: 'read', input: { id: { toString: 1 } } })).body.value).toEqual(own);
+});
+
 it('sends every row with hideInResults: false', async () => {
   const { send } = await seeded(createStore(definitions), { hideInResults: false });
   expect([(await send('report')).value, (await send('reject')).data.docs[0].text]).toEqual([
